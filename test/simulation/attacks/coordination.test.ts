@@ -1,5 +1,5 @@
 import { isLeaseLost, type Lease, LeaseUnavailable, type TransactionOptions, type Verdict } from '@verdict/client'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import type { Client } from './client.ts'
 import type { ServiceContract } from './service.ts'
@@ -136,6 +136,75 @@ test('R21: the next holder starts when all have applied what the last one commit
   outcome.release()
   await stage.until(() => patient.done)
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
+})
+
+describe('a lock that guards transactions', () => {
+  /** Enough for two log entries and their messages, and far less than the delay of a `settled` entry. */
+  const handOverMs = 10
+
+  async function finish<T>(stage: Stage, work: (verdict: Verdict) => Promise<T>): Promise<void> {
+    const run = stage.client.begin(work)
+    await stage.until(() => run.done)
+    expect(run.error).toBeUndefined()
+  }
+
+  test('passes to a waiting client without waiting for a timer', async () => {
+    const stage = await Stage.set()
+    const other = await stage.anotherClient('other')
+    const lease = await holding(stage, stage.client)
+    const next = other.begin((verdict) => verdict.lock('stock'))
+    await stage.until(() => stage.wire.has('await'))
+    await finish(stage, () => move(lease))
+    stage.client.begin(() => lease.release())
+    await stage.until(() => next.done, handOverMs)
+  })
+
+  test('lets no branch delay its acknowledgement, even if the holder does not wait for it', async () => {
+    const stage = await Stage.set()
+    const lease = await holding(stage, stage.client)
+    await finish(stage, () => move(lease, 10, { wait: 'decided' }))
+    await stage.rest()
+    expect(stage.wire.all('outcome').map(({ message }) => 'unhurried' in message)).toEqual([false, false])
+  })
+
+  test('is granted again by the reply to the claim', async () => {
+    const stage = await Stage.set()
+    await finish(stage, async (verdict) => {
+      for (let cycle = 0; cycle < 5; cycle += 1) {
+        await using lease = await verdict.lock('stock')
+        await move(lease)
+      }
+    })
+    expect(stage.wire.all('await')).toEqual([])
+  })
+
+  test('waits for no timer if the acknowledgements arrive between the release and the next claim', async () => {
+    const stage = await Stage.set()
+    const lease = await holding(stage, stage.client)
+    const acknowledgements = stage.wire.hold('ack')
+    await finish(stage, () => move(lease, 10, { wait: 'decided' }))
+    await finish(stage, () => lease.release())
+    await stage.pass(handOverMs)
+    acknowledgements.release()
+    await stage.pass(handOverMs)
+    const next = stage.client.begin((verdict) => verdict.lock('stock'))
+    await stage.until(() => next.done, handOverMs)
+  })
+
+  test('writes no early `settled` entry while it keeps its holder', async () => {
+    const stage = await Stage.set()
+    const lease = await holding(stage, stage.client)
+    const counts: number[] = []
+    stage.group.onEvent((_, event) => event.kind === 'settled' && counts.push(event.count))
+    await finish(stage, async (verdict) => {
+      await move(lease)
+      await expect(verdict.lock('stock', { waitMs: 0 })).rejects.toThrow(LeaseUnavailable)
+      await (await verdict.lock('another')).release()
+      await move(lease)
+    })
+    await stage.rest()
+    expect(counts).toEqual([2])
+  })
 })
 
 test('R20: branches prepared under leases are aborted if no process that knows the leases is left', async () => {

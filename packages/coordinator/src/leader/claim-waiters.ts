@@ -1,4 +1,4 @@
-import type { Await, Awaited, Key, ReplyAddress, Revision } from '@verdict/protocol'
+import type { Await, Awaited, Key, Released, ReplyAddress, Revision } from '@verdict/protocol'
 import { type Claim, claimOf, holdersOf } from '../core/machine/coordination/claims.ts'
 import { type StoredRecord, unsettledUnder } from '../core/machine/records.ts'
 import type { LeaderContext } from './leader-context.ts'
@@ -18,10 +18,18 @@ interface Waiting {
   readonly sinceMs: number
 }
 
+/** The delivery of the commits that the next holder of a key has to see (rule R21). */
+export interface EarlierCommits {
+  /** Returns the participants that have not applied the outcome of a record. */
+  waitingFor(record: StoredRecord): readonly string[]
+  /** Proposes the `settled` entry now, if it lists a commit under a key that is changing hands. */
+  settleFor(isChangingHands: (key: Key) => boolean): void
+}
+
 /** Notifies clients when their claims hold their keys. The queues themselves are in the log. */
 export class ClaimWaiters {
   readonly #context: LeaderContext
-  readonly #waitingFor: (record: StoredRecord) => readonly string[]
+  readonly #commits: EarlierCommits
   readonly #waiting = new Map<Key, Map<Revision, Waiting>>()
   /** Keys whose next holder is waiting for every database to apply the earlier commits under the key (rule R21). */
   readonly #heldUp = new Set<Key>()
@@ -29,9 +37,9 @@ export class ClaimWaiters {
   readonly #quick = new Map<Key, readonly Claim[]>()
   #count = 0
 
-  constructor(context: LeaderContext, waitingFor: (record: StoredRecord) => readonly string[]) {
+  constructor(context: LeaderContext, commits: EarlierCommits) {
     this.#context = context
-    this.#waitingFor = waitingFor
+    this.#commits = commits
   }
 
   stop(): void {
@@ -81,6 +89,17 @@ export class ClaimWaiters {
     }
   }
 
+  /**
+   * Called before the release of these claims is proposed. If one of them holds its key, the `settled` entry goes
+   * first, so that both entries share a flush and the next holder has nothing to wait for.
+   */
+  beforeRelease(claims: readonly Released[]): void {
+    const { space } = this.#context
+    this.#commits.settleFor((key) =>
+      claims.some(({ place, token }) => place === key && holdersOf(space, key)[0]?.token === token),
+    )
+  }
+
   /** Called when a client has released a claim, and so is no longer waiting with it. */
   claimReleased(key: Key, token: Revision): void {
     this.#drop(key, token)
@@ -111,8 +130,10 @@ export class ClaimWaiters {
     else this.#quick.delete(key)
     const [first] = holders
     const isHeldUp = first !== undefined && waiters?.has(first.token) && unsettledUnder(space, key) !== undefined
-    if (isHeldUp) this.#heldUp.add(key)
-    else this.#heldUp.delete(key)
+    if (isHeldUp) {
+      this.#heldUp.add(key)
+      this.#commits.settleFor((under) => under === key)
+    } else this.#heldUp.delete(key)
   }
 
   #reply(key: Key, token: Revision, { replyTo, isEarly }: Pick<Waiting, 'replyTo' | 'isEarly'>): void {
@@ -154,7 +175,7 @@ export class ClaimWaiters {
     }
     const unsettled = claim.permits === 1 && !isEarly ? unsettledUnder(space, key) : undefined
     if (unsettled === undefined) return { is: 'held' }
-    const description = this.#waitingFor(unsettled).join(', ')
+    const description = this.#commits.waitingFor(unsettled).join(', ')
     return { is: 'waiting', behind: `${description} has not applied ${unsettled.id} yet, which was committed under it` }
   }
 }

@@ -26,8 +26,8 @@ import {
   sessionsIn,
 } from '../core/machine/coordination/claims.ts'
 import { coordinatingFormat, formatOf } from '../core/machine/format.ts'
-import { recordOf, type StoredRecord } from '../core/machine/records.ts'
-import { ClaimWaiters } from './claim-waiters.ts'
+import { recordOf } from '../core/machine/records.ts'
+import { ClaimWaiters, type EarlierCommits } from './claim-waiters.ts'
 import { type LeaderContext, unanswered } from './leader-context.ts'
 import { maxEndedAtOnce, ReleaseBatcher } from './release-batcher.ts'
 import { Watchers } from './watchers.ts'
@@ -94,10 +94,9 @@ export class Coordination {
   #tickedAtMs = 0
   #ticks = 0
 
-  /** @param waitingFor returns the participants that have not applied the outcome of a record */
-  constructor(context: LeaderContext, waitingFor: (record: StoredRecord) => readonly string[]) {
+  constructor(context: LeaderContext, commits: EarlierCommits) {
     this.#context = context
-    this.#waiters = new ClaimWaiters(context, waitingFor)
+    this.#waiters = new ClaimWaiters(context, commits)
     this.#watchers = new Watchers(context)
     this.#releases = new ReleaseBatcher(context, (claims) => this.#endReleased(claims))
   }
@@ -310,6 +309,7 @@ export class Coordination {
    * notified.
    */
   async #endReleased(claims: readonly Released[]): Promise<void> {
+    this.#waiters.beforeRelease(claims)
     const applied = await this.#context.propose({ kind: 'end', sessions: [], claims, clockUs: this.#clockUs })
     for (const { place: key, token } of claims) this.#waiters.claimReleased(key, token)
     this.changed(applied.kind === 'changed' ? applied.keys : [])
