@@ -16,14 +16,15 @@ const errorBody = JSON.stringify({ code: 'internal', message: 'Respond after the
 /** The methods that begin a response. `sendFile` of Express would reach the others only during the commit. */
 const sendingMethods = ['writeHead', 'write', 'end', 'sendFile']
 
-const guards = sharedValue('guards of responses', () => new WeakMap<ServerResponse, ResponseGuard>())
+/** A guard refers to its response, so a WeakMap would keep both until the next full garbage collection. */
+const guardKey = sharedValue('guard of a response', () => Symbol('verdict guard'))
 
 /** Guards the response to the current request against the callback of this attempt. */
 export function guardResponse(transaction: TransactionScope): void {
   const response = currentResponse()
   if (response === undefined || response.headersSent) return
-  const guard = guards.get(response) ?? new ResponseGuard(response)
-  guards.set(response, guard)
+  if (!(guardKey in response)) Object.defineProperty(response, guardKey, { value: new ResponseGuard(response) })
+  const guard: ResponseGuard = Reflect.get(response, guardKey)
   guard.watch(transaction)
 }
 

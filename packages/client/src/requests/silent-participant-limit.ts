@@ -1,5 +1,6 @@
 import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
 import type { Clock, Timer } from '@verdict/runtime'
+import { TransientMap } from '@verdict/runtime/internal'
 
 /**
  * A participant counts as silent after this time without a reply. It is shorter than a branch's wait for admission
@@ -17,7 +18,7 @@ interface WaitingCall {
 
 interface AwaitedParticipant {
   /** The calls without a reply, the oldest first. */
-  readonly calls: Set<WaitingCall>
+  readonly calls: TransientMap<WaitingCall, true>
   /** When the last reply came, or the first of these calls began. */
   lastReplyAtMs: number
   timer: Timer | undefined
@@ -43,13 +44,13 @@ export class SilentParticipantLimit {
    */
   enter(participant: ParticipantName, capacity: number, giveUp: (reason: Reason) => void): () => void {
     const awaited: AwaitedParticipant = this.#awaited.get(participant) ?? {
-      calls: new Set(),
+      calls: new TransientMap(),
       lastReplyAtMs: this.#clock.nowMs(),
       timer: undefined,
     }
     this.#awaited.set(participant, awaited)
     const call = { capacity, giveUp }
-    awaited.calls.add(call)
+    awaited.calls.set(call, true)
     this.#check(participant, awaited)
     return () => {
       awaited.calls.delete(call)
@@ -78,7 +79,7 @@ export class SilentParticipantLimit {
       return
     }
     let nth = 0
-    for (const { capacity, giveUp } of [...awaited.calls]) {
+    for (const { capacity, giveUp } of [...awaited.calls.keys()]) {
       nth += 1
       const limit = Math.max(1, Math.floor(capacity * maxWaitingFraction))
       if (nth > limit) giveUp(tooMany(participant, limit))

@@ -5,6 +5,9 @@ import { ask, measure, newService, startServers } from './services.ts'
 /** A response that outlives its request brings about 3,000 bytes along. */
 const maxExtraBytes = 1_000
 
+/** A response that outlives its transaction brings about 7,000 bytes along, and the transaction 20,000. */
+const maxBytesOfTransaction = 6_000
+
 /** With a young generation of a fixed size, what is promoted depends on the allocations and not on time. */
 const node = [
   process.execPath,
@@ -32,4 +35,12 @@ test.each(['query', 'http'])('startService lets the finished requests of /%s die
   await Promise.all(services.map((service) => ask(service, 'collect')))
   const [plain, verdict] = await measure(services, route, 1_000)
   expect(verdict?.promotedBytes).toBeLessThan((plain?.promotedBytes ?? 0) + maxExtraBytes)
+})
+
+test('a finished transaction in the own database dies young', async () => {
+  await measure(services, 'write', 200)
+  await Promise.all(services.map((service) => ask(service, 'collect')))
+  // More running transactions would fill the young generation by themselves.
+  const [plain, verdict] = await measure(services, 'write', 1_000, 3)
+  expect(verdict?.promotedBytes).toBeLessThan((plain?.promotedBytes ?? 0) + maxBytesOfTransaction)
 })

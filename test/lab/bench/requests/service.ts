@@ -1,4 +1,4 @@
-/** An Express service whose routes use no transaction. It calls `startService` only if it has a `NAME`. */
+/** An Express service that calls `startService` only if it has a `NAME`. Only `/write` then uses a transaction. */
 import { once } from 'node:events'
 import { get } from 'node:http'
 import { GCProfiler, type HeapSpaceStatistics } from 'node:v8'
@@ -8,11 +8,13 @@ import { Pool } from 'pg'
 const { NAME, DATABASE_URL = '', OTHER_URL = '' } = process.env
 const pool = new Pool({ connectionString: DATABASE_URL, idleTimeoutMillis: 0 })
 const app = express()
+let join = (work: () => Promise<unknown>): Promise<unknown> => work()
 const profiler = new GCProfiler()
 let cpuAtBegin = process.cpuUsage()
 
 app.get('/empty', (_, response) => void response.sendStatus(200))
 app.get('/query', async (_, response) => void response.json(await readItem()))
+app.get('/write', async (_, response) => void response.json(await join(writeOrder)))
 app.get('/fetch', async (_, response) => void response.send(await (await fetch(OTHER_URL)).text()))
 app.get('/http', (_, response) => void get(OTHER_URL, (answer) => answer.pipe(response)))
 // About 1,000 promises, as in a GraphQL response with a few hundred fields.
@@ -52,6 +54,7 @@ if (NAME) {
     routes: ['GET /query'],
     callers: ['other'],
   })
+  join = (work) => verdict.join(work)
   await verdict.transaction(readItem) // some costs begin with the first transaction
 }
 const server = app.listen(0, '127.0.0.1')
@@ -60,6 +63,10 @@ console.log(JSON.stringify({ msg: 'listening', address: server.address() }))
 
 async function readItem(): Promise<unknown> {
   return (await pool.query('select free from items where sku = $1', ['1'])).rows
+}
+
+async function writeOrder(): Promise<unknown> {
+  return (await pool.query('insert into orders (sku) values ($1)', ['1'])).rowCount
 }
 
 function oldBytes(spaces: readonly HeapSpaceStatistics[]): number {

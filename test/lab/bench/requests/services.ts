@@ -10,8 +10,6 @@ import { type Command, type Environment, logMessage, Process } from '../../../..
 import { startMeasured } from '../common/coordinators.ts'
 import { shopStore } from '../http/shop-store.ts'
 
-const inFlight = 10
-
 /** What a service has used for each request. */
 export interface Cost {
   readonly cpuUs: number
@@ -49,7 +47,12 @@ export async function ask({ port }: Pick<Process, 'port'>, route: string): Promi
 }
 
 /** Sends `count` requests to each service. The services keep in step, so the machine's noise affects them alike. */
-export async function measure(services: readonly Process[], route: string, count: number): Promise<readonly Cost[]> {
+export async function measure(
+  services: readonly Process[],
+  route: string,
+  count: number,
+  inFlight = 10,
+): Promise<readonly Cost[]> {
   const ports = services.map(({ port }) => ({ port }))
   await Promise.all(ports.map((one) => ask(one, 'begin')))
   let left = count
