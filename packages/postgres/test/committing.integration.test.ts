@@ -37,6 +37,14 @@ test('a one-phase commit writes its row in one round trip, and keeps no lock and
   expect(await testDb.cents('a1')).toBe(99)
 })
 
+test('a branch sends its BEGIN with its first statement, even if that comes later', async () => {
+  const branch = await (await testDb.start()).open({ lockTimeoutMs: 1_000 })
+  const [before] = await testDb.sql<{ at: string }>('select clock_timestamp()::text as at')
+  const { rows } = await branch.session.sql.query('select transaction_timestamp() > $1 as "isLater"', [before?.at])
+  await branch.rollback()
+  expect(rows).toEqual([{ isLater: true }])
+})
+
 test('it costs one flush, where a branch that is prepared first costs two', async () => {
   const count = 20
   const flushesOf = async (
