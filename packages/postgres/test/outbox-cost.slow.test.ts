@@ -1,5 +1,6 @@
 import type { DeferredCallStore, Resource } from '@verdict/participant'
-import { type CallKey, groupOf, participantName } from '@verdict/protocol'
+import { type CallKey, encodePayload, groupOf, participantName } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { PostgresSession } from '../src/resource.ts'
 import { makeNote, opened, TestDatabase } from './test-database.ts'
@@ -88,3 +89,25 @@ test.each(['missing', 'from an empty table', 'from a table of other rows'])(
     await Promise.all(instances.map(({ resource }) => resource.stop()))
   },
 )
+
+test('the server keeps its plans for storing and claiming jobs', async () => {
+  await testDb.sql('drop schema if exists verdict cascade')
+  const connectionString = `${testDb.server.url}?options=${encodeURIComponent('-c pg_stat_statements.track_planning=on')}`
+  const { resource, facts } = await testDb.startWithFacts({ connectionString, capacity: 1 })
+  const job = { operation: 'publish', input: encodePayload(7, 'an input') }
+  const claiming = { groups: [group], operations: ['publish'], isInterrupted: false, leaseMs: 60_000 }
+  const rounds = 20
+  await testDb.sql('select pg_stat_statements_reset()')
+  for (let round = 0; round < rounds; round += 1) {
+    const note = makeNote()
+    const [fresh, due] = [callKey(note.id, 1), callKey(note.id, 2)]
+    const calls = [fresh, due].map((key) => ({ ...job, key }))
+    expect(await (await opened(resource)).commit({ ...note, calls, rowAlways: false })).toEqual({ kind: 'committed' })
+    expect(await facts.calls?.claimNew?.(fresh, 60_000)).toBeDefined()
+    expect(await facts.calls?.claim(claiming)).toBeDefined()
+  }
+  const statements = await testDb.sql<{ plans: number }>(`select plans::integer from pg_stat_statements
+    where query like '%verdict.call %' and calls = ${rounds}`)
+  expect(statements.map(({ plans }) => plans < rounds / 2)).toEqual([true, true, true])
+  await resource.stop()
+})

@@ -46,3 +46,11 @@ export async function withIndexScans<T>(connection: Connection, send: () => Prom
 export function unindexed(condition: string): string {
   return `case when ${condition} then true end`
 }
+
+/**
+ * SQL: a value that the planner cannot see. If it saw that a list is short, its cached plan would seem too expensive,
+ * and it would plan every execution again. That takes longer than the statement itself.
+ */
+export function hidden(value: string): string {
+  return `(select ${value})`
+}
