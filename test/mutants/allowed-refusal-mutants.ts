@@ -282,7 +282,7 @@ export const allowedRefusalMutants: readonly Mutant[] = [
   },
   {
     fault: 'C8: the next call gets the library object of a refused one',
-    package: 'postgres',
+    package: 'sql',
     code: 'created?.undoneCalls !== sql.undoneCalls',
     replacement: 'created === undefined',
     caughtBy: [test('postgres/branch-pool', 'gets a new db after a call was undone (C8)')],
