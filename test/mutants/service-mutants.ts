@@ -212,12 +212,7 @@ export const serviceMutants: readonly Mutant[] = [
     package: 'mysql',
     code: 'if (ended instanceof Error) return this.#leaveInDoubt()',
     replacement: 'if (ended instanceof Error) return this.#undoLast(ended, false)',
-    caughtBy: [
-      test(
-        'mysql/branches',
-        'a one-phase commit whose last command fails is left to the journal',
-      ),
-    ],
+    caughtBy: [test('mysql/branches', 'a one-phase commit whose last command fails is left to the journal')],
   },
   {
     fault:
