@@ -1,3 +1,4 @@
+import { outside } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
 import { type CrashReport, type CrashTest, crashTest } from '@verdict/testing'
@@ -87,6 +88,9 @@ interface Wrong {
 
 const ended =
   "'debit' ends the branch's transaction itself, so some of its writes would remain even if the transaction aborts."
+const refused = expect.stringMatching(
+  /^The example call of 'debit' was refused, .* to its own database through another connection, so the statement was not run/,
+)
 const left =
   "After a crash before the vote, the effect of 'debit' was not rolled back, because it writes outside the branch's transaction."
 
@@ -108,8 +112,16 @@ const gallery: readonly Wrong[] = [
     },
   },
   {
-    title: 'uses a separate pool',
+    title: 'writes in `outside`',
     message: left,
+    async debit(cents, { sql }) {
+      await sql.query(insert, [cents])
+      await outside(() => pool.query(update, [cents]))
+    },
+  },
+  {
+    title: 'uses a separate pool',
+    message: refused,
     async debit(cents, { sql }) {
       await sql.query(insert, [cents])
       await pool.query(update, [cents])
@@ -117,13 +129,12 @@ const gallery: readonly Wrong[] = [
   },
   {
     title: 'opens a separate connection for each call',
-    message: left,
+    message: refused,
     async debit(cents, { sql }) {
       await sql.query(insert, [cents])
       const client = new pg.Client(server.url)
       await client.connect()
-      await client.query(update, [cents])
-      await client.end()
+      await client.query(update, [cents]).finally(() => client.end())
     },
   },
   {
