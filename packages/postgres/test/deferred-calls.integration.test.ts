@@ -171,7 +171,7 @@ test('concurrent claims take one round trip, and each gets another call', async 
   const [a, b, c, d, e] = [await deferred(), await deferred(), await deferred(), await deferred(), await deferred()]
   const before = wire.turns
   const due = await Promise.all([other.claim(a.claiming), other.claim(a.claiming)])
-  const fresh = await Promise.all([e, a, c].map(({ key }) => other.claimNew?.(key, 0)))
+  const fresh = await Promise.all([e, a, c].map(async ({ key }) => other.claimNew?.(key, 0)))
   expect(wire.turns - before).toBe(2)
   expect(new Set(due.map((of) => of?.key))).toEqual(new Set([a.key, b.key]))
   expect(fresh.map((of) => of?.key)).toEqual([e.key, undefined, c.key])

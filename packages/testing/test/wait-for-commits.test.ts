@@ -153,7 +153,7 @@ test('jobs that are claimed together share one list of the prepared branches', a
   const { world } = stack.use(await startInProcess())
   const client = stack.use(await connect({ world, owner: 'shop' }))
   const resource = memoryResource()
-  const send = vi.fn((_: number) => undefined)
+  const send = vi.fn<(n: number) => void>()
   const mailer = defineParticipant({ name: 'mailer', resource, operations: { send: (n: number) => send(n) } })
   stack.use(await mailer.serve({ world }))
   const inDoubt = vi.spyOn(resource, 'inDoubt')

@@ -4,7 +4,7 @@
 // end of the response, or change it afterwards.
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { currentContext, type TransactionScope, withLine } from '@verdict/context'
-import { sharedValue } from '@verdict/protocol/internal'
+import { sharedSymbol } from '@verdict/protocol/internal'
 import { addUncountedListener } from '@verdict/runtime/internal'
 import { currentResponse } from '../health/current-route.ts'
 
@@ -17,7 +17,7 @@ const errorBody = JSON.stringify({ code: 'internal', message: 'Respond after the
 const sendingMethods = ['writeHead', 'write', 'end', 'sendFile']
 
 /** A guard refers to its response, so a WeakMap would keep both until the next full garbage collection. */
-const guardKey = sharedValue('guard of a response', () => Symbol('verdict guard'))
+const guardKey = sharedSymbol('guard of a response')
 
 /** Guards the response to the current request against the callback of this attempt. */
 export function guardResponse(transaction: TransactionScope): void {

@@ -20,7 +20,7 @@ type Method<Args extends readonly unknown[], T> = (...args: Args) => Promise<T>
 /** Wraps the methods of an outbox that write on sessions of phase two, which a read-only database may not stop. */
 export interface WriteGuard {
   /** Returns the reason if the database is read-only, and then closes the sessions of branches. */
-  check(): Promise<Reason | undefined>
+  readonly check: () => Promise<Reason | undefined>
   /** While the database is read-only, the method claims nothing, so jobs keep their attempts. */
   claim<Args extends readonly unknown[], T>(method: Method<Args, T>): Method<Args, T | undefined>
   /** While the database is read-only, the method rejects with a `ResourceRefusal`. */
