@@ -21,6 +21,9 @@ import { runSnapshotHistory } from './snapshots/snapshot-history.ts'
 import { waitStates } from './statement-hooks.ts'
 import { runVisibilityHistory, visibilityStates } from './visibility/visibility-history.ts'
 
+// The checks read the messages of errors, which have their details only in tests and in development.
+process.env['NODE_ENV'] = 'test'
+
 const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within SECONDS] [--first] [--trace] [--with NAME=VALUE ...]
 
   --seeds N  how many histories (default 100; 1 with --trace)

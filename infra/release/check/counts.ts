@@ -46,7 +46,7 @@ export function countScenario(output: string, name: string): Counts {
 
 /** Reads the summary of a simulator, of the races or of the mutants. */
 export function countRuns(output: string): Counts {
-  const [all = 0, failed = 0] = lastNumbers(output, /^(\d+) (?:histories|races|mutants), (\d+) (?:failed|problems),/gm)
+  const [all = 0, failed = 0] = lastNumbers(output, /^(\d+) (?:histories|races|mutants), (\d+) (?:failed|problems)\b/gm)
   return { passed: Math.max(0, all - failed), failed, skipped: 0 }
 }
 

@@ -11,6 +11,9 @@ import { librariesOf } from './libraries.ts'
 import { compareWithRelease } from './releases/comparison.ts'
 import { Runner } from './releases/runner.ts'
 
+// The checks read the messages of errors, which have their details only in tests and in development.
+process.env['NODE_ENV'] = 'test'
+
 const libraryNames = [...new Set(serverNames.flatMap((name) => Object.keys(librariesOf(name))))]
 
 const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--layers] [--program P] [--examples 2] [--verbose]

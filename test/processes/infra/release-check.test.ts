@@ -265,6 +265,7 @@ test('the summary of each command gives its counts', () => {
   const counts = { passed: 8, failed: 1, skipped: 0 }
   expect(countRuns('9 mutants, 1 problems, 52 s')).toEqual(counts)
   expect(countRuns('9 histories, 1 failed, 2.0 a second')).toEqual(counts)
+  expect(countRuns('9 races, 1 failed')).toEqual(counts)
   expect(countLockedWrites('under the lease: 9 committed, 1 of them lost; 2 holders stopped')).toEqual(counts)
   expect(countChaos('Not done here: cut\nTransfers: 10 begun, 8 committed, 2 aborted')).toEqual({
     ...counts,
