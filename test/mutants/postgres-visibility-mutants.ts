@@ -23,8 +23,8 @@ export const postgresVisibilityMutants: readonly Mutant[] = [
   {
     fault: 'statement hooks: PostgreSQL keeps a delayed statement after the rollback',
     package: 'postgres',
-    code: 'this.#gate?.fail(error)',
-    replacement: 'void error',
+    code: 'this.#gate?.fail(error)\n    await',
+    replacement: 'void error\n    await',
     caughtBy: hooks('is never sent after a rollback, which does not wait and keeps the connection'),
   },
   {

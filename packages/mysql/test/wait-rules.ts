@@ -78,6 +78,18 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
       expect(vote).toEqual({ kind: 'prepared', locksOnly: true, unchanged })
     })
 
+    test('a lost connection fails a delayed statement and all later ones, without the end of their waits', async () => {
+      const { sql, hooks, pause } = await open()
+      const { threadId } = (sql as BranchSession).connection.client
+      pause()
+      const answer = Promise.allSettled([sql.query(read)])
+      await expect.poll(() => hooks.beforeStatement).toHaveBeenCalledOnce()
+      await admin.query(`kill ${threadId}`)
+      expect(await answer).toMatchObject([{ status: 'rejected' }])
+      await expect(sql.query(read)).rejects.toThrow()
+      expect(hooks.beforeStatement).toHaveBeenCalledOnce()
+    })
+
     test('statements that use rows call the hooks', async () => {
       const { db, hooks } = await open()
       const client = await db.getConnection()

@@ -62,6 +62,20 @@ async function delayed(send: () => Promise<pg.QueryResult>) {
   return { answer, resolve, reject }
 }
 
+describe('a lost connection', () => {
+  useBranches({})
+
+  test('fails a delayed statement and all later ones, without the end of their waits', async () => {
+    const { rows } = await pool.query('select pg_backend_pid() as pid')
+    const { answer } = await delayed(() => pool.query('select * from account'))
+    await testDb.sql(`select pg_terminate_backend(${rows[0].pid})`)
+    await expect(answer).rejects.toThrow('terminating connection')
+    calls = []
+    await expect(pool.query('select * from account')).rejects.toThrow()
+    expect(calls).not.toContain('before')
+  })
+})
+
 describe('which statements call the hooks (R38)', () => {
   useBranches({})
 

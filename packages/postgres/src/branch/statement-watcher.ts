@@ -28,8 +28,9 @@ export class StatementWatcher {
     if (usesData(text)) this.beforeRead()
   }
 
-  /** Delays whatever is sent next, if the branch has to wait. */
+  /** Delays whatever is sent next, if the branch has to wait. On a lost connection, it fails at once instead. */
   beforeRead(): void {
+    if (this.#connection.lost) return
     const wait = this.#hooks.beforeStatement()
     if (wait !== undefined) this.#connection.holdUntil(wait)
   }
