@@ -53,6 +53,10 @@ test('waiters with the same list share an inquiry', () => {
   expect(at(2, { kind: 'not-committed', inquiry: 3, ids: [idOf('undecided')] })).toEqual(['b caught-up', 'c caught-up'])
 })
 
+test('the first list is requested at once, wherever the clock starts', () => {
+  expect(newWaits()(-3_600_000, began('a'), listed())).toEqual(['list', 'a caught-up'])
+})
+
 test('a waiter outlasts a list that fails or hangs', () => {
   const at = newWaits()
   expect(at(0, began('a'), { kind: 'list-failed' })).toEqual(['list'])
