@@ -128,7 +128,7 @@ const troubles: Readonly<Record<string, (context: TestContext) => Promise<Troubl
     writeFileSync(inTheWay, '')
     return {
       start: serving(stock('file/store')),
-      message: /cannot be opened: ENOTDIR.*Check that this process may write to the directory/,
+      message: /cannot be opened: EEXIST.*mkdir '.*file'.*Check that this process may write to the directory/,
       fix: async () => rmSync(inTheWay),
     }
   },

@@ -138,7 +138,8 @@ export function describeRecover<S extends Server>(
       operations: { vote: () => vote.promise },
     })
     const settings = { drainMs: 10 }
-    const serving = await stock.serve({ servers: token(name), settings })
+    // By default it would prepare no further branch beside a stuck one.
+    const serving = await stock.serve({ servers: token(name), settings, waitForCommits: 'never' })
     const voter = await other.serve({ servers: token('other'), settings })
     const client = await connect({ owner: 'shop', servers: token('shop') })
     onTestFinished(async () => void (await Promise.all([serving.stop(), voter.stop(), client.close()])))
