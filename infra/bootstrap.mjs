@@ -13,9 +13,8 @@ const tools = join(root, '.tools')
 const isWindows = process.platform === 'win32'
 const { engines, packageManager } = JSON.parse(readFileSync(join(root, 'infra', 'package.json'), 'utf8'))
 
-const wanted = engines.node.match(/\d+/g).map(Number)
-const present = process.versions.node.split('.').map(Number)
-const nodeIsOld = present[0] < wanted[0] || (present[0] === wanted[0] && present[1] < wanted[1])
+const wantedNode = Number(engines.node.match(/\d+/)[0])
+const nodeIsOld = Number.parseInt(process.versions.node, 10) < wantedNode
 
 function fail(message) {
   console.error(`bootstrap: ${message}`)
@@ -104,7 +103,7 @@ const pnpm = fromNpm(packageManager, 'Is the npm registry reachable (`npm ping`)
 // The native binary first: with npm's install scripts switched off, .bin/pnpm is a slow stand-in for it. The binary
 // also starts on Windows without a shell, which would split arguments at their spaces.
 const path = [join(pnpm, '..', '@pnpm', `exe.${process.platform}-${process.arch}`), pnpm]
-if (nodeIsOld) path.unshift(nodeFromCondaForge(wanted[0]) ?? nodeFromNpm(wanted[0]))
+if (nodeIsOld) path.unshift(nodeFromCondaForge(wantedNode) ?? nodeFromNpm(wantedNode))
 process.env.PATH = [join(root, 'infra', 'node_modules', '.bin'), ...path, process.env.PATH].join(delimiter)
 
 // Next to no work when all is there (0.1 s); under CI=true pnpm refuses to change the lockfile.

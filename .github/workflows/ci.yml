@@ -21,7 +21,7 @@ jobs:
           fetch-depth: 0 # one test runs the sources of an earlier release
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
@@ -34,7 +34,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["22", "24", latest]
+        node: ["26", latest]
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
@@ -69,7 +69,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           check-latest: true # the newest npm needs a recent Node
       - run: npm install --global npm@latest
       - run: npm run pack

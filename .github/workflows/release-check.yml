@@ -32,7 +32,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - name: Install the workspace, whose output must not get into the list
         run: node infra/bootstrap.mjs node --version
@@ -51,7 +51,7 @@ jobs:
     timeout-minutes: 240 # the longest part runs all scenarios on separate hosts
     # The tests download servers from Debian's mirror, and need root for namespaces, mounts and loop devices.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
       volumes:
         - /dev:/dev

@@ -26,7 +26,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - name: Check the tag
         run: |
@@ -116,7 +116,7 @@ jobs:
     steps:
       - uses: actions/setup-node@v7
         with:
-          node-version: 24 # trusted publishing needs npm 11.5.1 or later, which Node 22 does not include
+          node-version: 26
           package-manager-cache: false
       - uses: actions/download-artifact@v8
         with:

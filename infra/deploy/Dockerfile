@@ -2,7 +2,7 @@
 # this in a clone:
 #   npm run pack && docker build --file infra/deploy/Dockerfile --tag verdict .
 # The file needs neither BuildKit nor a recent builder.
-FROM node:24-bookworm-slim AS install
+FROM node:26-bookworm-slim AS install
 
 COPY package.json packed/ /source/
 COPY infra/deploy/entrypoint.sh /source/
@@ -14,7 +14,7 @@ RUN npm install --prefix /opt/verdict --ignore-scripts --no-audit --no-fund --ca
       @opentelemetry/sdk-node @opentelemetry/resources @opentelemetry/instrumentation-runtime-node \
     && install --mode 755 /source/entrypoint.sh entrypoint.sh
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 
 # `verdict server` starts this program. It is linked statically, so it also runs on Debian.
 COPY --from=nats:2.15-alpine /usr/local/bin/nats-server /usr/local/bin/nats-server

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path'
-import { API } from 'typescript/unstable/async'
+import { API } from 'typescript/async'
 
 /**
  * Returns the type errors in the files that a `tsconfig.json` includes. `tsc` would also check all the sources of
@@ -8,9 +8,10 @@ import { API } from 'typescript/unstable/async'
 export async function checkFiles(configFile: string): Promise<readonly string[]> {
   const api = new API({ cwd: dirname(configFile) })
   try {
-    const [project] = (await api.updateSnapshot({ openProjects: [configFile] })).getProjects()
-    if (project === undefined || project.rootFiles.length === 0) throw new Error(`${configFile} includes no files.`)
-    const { program, rootFiles } = project
+    const [project] = (await api.createSnapshot({ openProjects: [configFile] })).getProjects()
+    const rootFiles = project?.parsedCommandLine.fileNames ?? []
+    if (project === undefined || rootFiles.length === 0) throw new Error(`${configFile} includes no files.`)
+    const { program } = project
     const errors = [...(await program.getConfigFileParsingDiagnostics()), ...(await program.getProgramDiagnostics())]
     for (const file of rootFiles) {
       errors.push(...(await program.getSyntacticDiagnostics(file)), ...(await program.getSemanticDiagnostics(file)))

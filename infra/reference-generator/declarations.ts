@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url'
-import type { ParameterDeclaration, SignatureDeclaration } from 'typescript/unstable/ast'
+import type { ParameterDeclaration, SignatureDeclaration } from 'typescript/ast'
 import {
   API,
   type Checker,
@@ -7,7 +7,7 @@ import {
   SignatureKind,
   SymbolFlags,
   type Type,
-} from 'typescript/unstable/sync'
+} from 'typescript/sync'
 
 /** An exported name, or a member of a type. */
 export interface Declared {
@@ -47,7 +47,7 @@ export interface Field {
 /** What the packages declare, with doc comments, as the compiler reads them. */
 export class Declarations implements Disposable {
   readonly #api = new API({ cwd: fileURLToPath(new URL('../..', import.meta.url)) })
-  readonly #project = this.#api.updateSnapshot({ openProjects: ['tsconfig.packages.json'] }).getProjects()[0]
+  readonly #project = this.#api.createSnapshot({ openProjects: ['tsconfig.packages.json'] }).getProjects()[0]
   readonly #exports = new Map<string, ReadonlyMap<string, CompilerSymbol>>();
 
   [Symbol.dispose](): void {

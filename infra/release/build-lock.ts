@@ -8,7 +8,7 @@ const retryMs = 100
 
 /** Waits until no other process packs this checkout, because each build first empties dist/. */
 export function lockBuild(): Disposable {
-  for (const endMs = Date.now() + maxWaitMs; Date.now() < endMs; ) {
+  for (const endMs = Date.now() + maxWaitMs; Date.now() < endMs;) {
     const isCreated = mkdirSync(lock, { recursive: true }) !== undefined
     if (isCreated) return { [Symbol.dispose]: () => rmdirSync(lock) }
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retryMs)

@@ -25,7 +25,7 @@ function run(command, args) {
 }
 
 if (!process.env.VERDICT_CLONE) {
-  if (!('withResolvers' in Promise)) {
+  if (!('getOrInsert' in Map.prototype)) {
     const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
     console.error(`verdict: This is Node ${process.versions.node}, and Node ${engines.node} is needed.`)
     process.exit(1)

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 
 /** The lines of Node whose newest releases a candidate must work on. */
-export const nodeLines: readonly string[] = ['22', '24', 'latest']
+export const nodeLines: readonly string[] = ['26', 'latest']
 
 /**
  * Installs the newest release of a line of Node into a folder, and returns the path of its program. It is not kept in

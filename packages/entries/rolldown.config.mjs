@@ -80,7 +80,7 @@ export default function load() {
   throw new Error('LMDB has no binary for ' + process.platform + ' on ' + process.arch + ': was it installed without optional dependencies?', { cause: errors[0] })
 }`
 
-const oldNode = `if (!('withResolvers' in Promise)) throw new Error(
+const oldNode = `if (!('getOrInsert' in Map.prototype)) throw new Error(
   'verdict: This is Node ' + process.versions.node + ', and Node ${manifest.engines.node} is needed.')`
 // By `require`, which the bundler of a user sees as well.
 const missing = (driver, entry) => `try { require('${driver}') } catch (cause) {
@@ -157,7 +157,7 @@ export default [
       [beforeUndici]: join(dirname(folder), 'http/src/earlier-dispatcher.ts'),
       [peerChecks]: join(folder, 'optional-peers.ts'),
     },
-    transform: { target: 'node22' },
+    transform: { target: 'es2025' }, // compiles `using`, which some of the users' bundlers cannot parse
     plugins: [bundledMsgpackr, registeredApi, declaredPackages('zod'), lmdbLoader, licences, consoleFiles],
     output: {
       dir: dist,

@@ -15,9 +15,3 @@ test('each source that patches Node has tests that run on every supported versio
   const starts = Object.values(nodePatches).flat()
   expect(starts.filter((start) => !tests.some((file) => file.startsWith(start)))).toEqual([])
 })
-
-test('the packages use none of the newer built-ins that Node 22 lacks', () => {
-  const newer =
-    /new (?:Async)?DisposableStack|(?:new|instanceof) SuppressedError|mkdtempDisposable|Promise\.try\(|RegExp\.escape\(|Error\.isError\(|new URLPattern/
-  expect(sourcesMatching(newer)).toEqual([])
-})

@@ -2,7 +2,7 @@
 // other texts, and TEXTS sets their number.
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isRepeatable } from '../../packages/mysql/src/branch/lock-retries.ts'
 import * as mysql from '../../packages/mysql/src/branch/statement.ts'
@@ -132,7 +132,7 @@ test.for([
   ['MySQL', { ...mysqlFunctions, ...patternsOf('mysql') }, 50],
   ['PostgreSQL', { ...postgresFunctions, ...patternsOf('postgres') }, 80],
   ['both databases', patternsOf('sql'), 10],
-] as const)('each scanner for %s takes linear time', { timeout: 600_000 }, ([, scanners, fewest]) => {
+] as const)('each scanner for %s takes linear time', { timeout: 600_000 }, async ([, scanners, fewest]) => {
   expect(Object.keys(scanners).length).toBeGreaterThan(fewest)
   const property = fc.property(fc.tuple(part(0), part(1), part(0)), (shape: Shape) => {
     const texts = new Map<number, string>()
@@ -143,7 +143,7 @@ test.for([
     expect(Object.entries(scanners).find(([, scan]) => !isLinear(scan, textWith))?.[0]).toBeUndefined()
   })
   const examples = found.map((shape): [[string, string, string]] => [[...shape]])
-  fc.assert(property, { examples, numRuns: Number(process.env['TEXTS'] ?? 200), endOnFailure: true })
+  await fc.assert(property, { examples, numRuns: Number(process.env['TEXTS'] ?? 200), endOnFailure: true })
 })
 
 test('a string with millions of escapes does not overflow the stack', () => {

@@ -10,7 +10,7 @@ import { inspect } from 'node:util'
 import { runInNewContext } from 'node:vm'
 import { decodePayload, type OwnerName } from '@verdict/protocol'
 import { Exclude, Expose, instanceToPlain, Transform, Type } from 'class-transformer'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import pg from 'pg'
 import { expect, test } from 'vitest'
 import { hashOf } from '../../packages/client/src/keys/hash.ts'
@@ -64,7 +64,7 @@ function form(value: string | Blob): FormData {
   return data
 }
 
-test('random fingerprints have the hashes of 0.8.0', () => {
+test('random fingerprints have the hashes of 0.8.0', async () => {
   const key = fc.oneof(fc.string(), fc.constantFrom('9', '10', '-1', '__proto__', 'toJSON', 'constructor', '\ud83d'))
   const odd = [
     () => 1,
@@ -102,7 +102,7 @@ test('random fingerprints have the hashes of 0.8.0', () => {
     withSparseArray: true,
     withTypedArray: true,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(anything, (value) => hashOf(['k', value]) === releasedHash(value)),
     { seed: Number(process.env['SEED'] ?? 1), numRuns: 1_000 },
   )

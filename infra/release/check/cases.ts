@@ -16,7 +16,7 @@ const oldestNats = '2.9.10'
 const composePostgres = '18'
 const mutantShares = 8
 /** CI has run all tests on a release of this line of Node. */
-const lineOfCi = '24'
+const lineOfCi = '26'
 
 /** Tests of the wire protocol, logins, permissions, TLS, clusters and `verdict server`, which configures NATS. */
 const dependsOnNats = /both-brokers\.ts|configured-nats\.ts|^packages\/broker\/|^test\/processes\/(?:security|server)\//

@@ -62,7 +62,7 @@ function batches(
   const longestBatchMs = 120_000
   function* search(seed: number, minutes: number): Iterable<Command> {
     const endMs = performance.now() + minutes * 60_000
-    for (let from = seed, seeds = least; performance.now() < endMs; ) {
+    for (let from = seed, seeds = least; performance.now() < endMs;) {
       const startMs = performance.now()
       yield batch(from, seeds)
       const nowMs = performance.now()

@@ -2,7 +2,7 @@
 
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { API } from 'typescript/unstable/sync'
+import { API } from 'typescript/sync'
 import type { TestResult } from './check-results.ts'
 
 /** The variables that the manual takes for granted. */
@@ -63,9 +63,9 @@ export function checkTypes(project: string, publicNames: readonly string[]): Tes
 
   const api = new API({ cwd: project })
   try {
-    const [opened] = api.updateSnapshot({ openProjects: [config] }).getProjects()
+    const [opened] = api.createSnapshot({ openProjects: [config] }).getProjects()
     if (opened === undefined) throw new Error(`${config} cannot be read.`)
-    return opened.rootFiles.flatMap((path): TestResult[] => {
+    return opened.parsedCommandLine.fileNames.flatMap((path): TestResult[] => {
       const file = pages.get(path) ?? relative(project, path)
       const isBlock = pages.has(path)
       const all = opened.program.getSemanticDiagnostics(path)

@@ -67,7 +67,7 @@ class ListeningBroker implements RunningBroker {
   #accept(socket: Socket): void {
     const { id, effects } = this.#broker.open()
     this.#sockets.set(id, socket)
-    socket.on('data', (bytes) => this.#perform(this.#broker.receive(id, bytes)))
+    socket.on('data', (bytes: Buffer) => this.#perform(this.#broker.receive(id, bytes)))
     socket.on('error', () => {}) // `close` follows
     socket.on('close', () => {
       this.#sockets.delete(id)

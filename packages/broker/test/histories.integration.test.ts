@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { describeBrokers } from '../../../infra/servers/both-brokers.ts'
 import type { NatsServer } from '../../../infra/servers/nats.ts'
@@ -133,7 +133,7 @@ describeBrokers('any history of subjects and queue groups', (start) => {
   test('the broker delivers the messages that the protocol promises', async () => {
     const histories = fc.array(step as fc.Arbitrary<Step>, { minLength: 10, maxLength: 60 })
     await fc.assert(
-      fc.asyncProperty(histories, async (steps) => {
+      fc.property(histories, async (steps) => {
         const { expected, delivered } = await play(server, steps)
         expect(delivered).toEqual(expected)
       }),

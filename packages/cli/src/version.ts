@@ -2,4 +2,4 @@
 export const version = '0.12.0'
 
 /** The Node version that the package `verdict` requires in its `engines`. */
-export const neededNode = '>=22.13'
+export const neededNode = '>=26'

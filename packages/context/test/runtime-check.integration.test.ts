@@ -46,7 +46,7 @@ test('the check names the pattern in which the context is lost', async () => {
   expect(await faultWith(losing('setImmediate'))).toContain('in an immediate callback')
   expect(await faultWith({}, breakSnapshot)).toContain('AsyncLocalStorage.snapshot()')
   const breakBind = () => vi.spyOn(AsyncResource, 'bind').mockImplementation((work) => work)
-  expect(await faultWith({}, breakBind)).toMatch(/snapshot\(\)|bind\(\)/) // Node 22 builds one on the other
+  expect(await faultWith({}, breakBind)).toMatch(/snapshot\(\)|bind\(\)/) // Node builds one on the other
 })
 
 const withVersion = (entry: string) => () =>

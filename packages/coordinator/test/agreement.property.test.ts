@@ -1,5 +1,5 @@
 import type { Message, Outcome, TransactionId } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { recordOf } from '../src/core/machine/records.ts'
 import { LeaderHarness, ScriptedReplica, settled } from './leader-harness.ts'
@@ -132,7 +132,7 @@ function outcomesIn(message: Message): { id: TransactionId; digest: string; outc
 async function playAtTwoLeaders(parameters: fc.Parameters<[[boolean, Step][]]>): Promise<Set<string>> {
   const reported = new Set<string>()
   const history = fc.array(fc.tuple(fc.boolean(), step), { minLength: 5, maxLength: 60 })
-  const agree = fc.asyncProperty(history, async (steps) => {
+  const agree = fc.property(history, async (steps) => {
     const first = new ScriptedReplica()
     const stages = [
       LeaderHarness.leading({}, undefined, first),
@@ -166,7 +166,7 @@ test('the generated histories contain each outcome in each kind of message', asy
 
 test('once the faults stop, no transaction stays pending and every request has a reply', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
       const harness = LeaderHarness.leading()
       for (const event of steps) {
         await play(harness, event)

@@ -1,6 +1,6 @@
 import { ownerName } from '@verdict/protocol'
 import type { LogIndex } from '@verdict/raft'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Backlog } from '../src/core/backlog.ts'
 import { owner, p, q, s } from './samples.ts'
@@ -114,9 +114,9 @@ describe('participants with unacknowledged outcomes', () => {
     expect(backlog.laggingParticipants(2)).toMatchObject([{ participant: q }])
   })
 
-  test('never have too low an age, and the age follows a participant that keeps up', () => {
+  test('never have too low an age, and the age follows a participant that keeps up', async () => {
     const numbers = fc.array(fc.record({ index: fc.nat(50), leaves: fc.nat(20) }), { maxLength: 60 })
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, (steps) => {
         const backlog = new Backlog(8, 1_000)
         const present: number[] = []

@@ -1,6 +1,6 @@
 import { type Decision, isOnePhase, type ParticipantName, parseId, sealList } from '@verdict/protocol'
 import type { LogIndex } from '@verdict/raft'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { advanceCommit, type CommitEvent, newCommit, wakeAtMs } from '../src/core/commit.ts'
 import { encodeCommand } from '../src/core/machine/command.ts'
@@ -107,8 +107,8 @@ function run({ of, steps }: { of: ReturnType<typeof id>; steps: [CommitEvent, nu
   return { proposals, answeredReadOnly, good }
 }
 
-test('a commit decides at most once', () => {
-  fc.assert(
+test('a commit decides at most once', async () => {
+  await fc.assert(
     fc.property(histories, (history) => {
       const { proposals, answeredReadOnly } = run(history)
       expect(proposals.length + (answeredReadOnly ? 1 : 0)).toBeLessThanOrEqual(1)
@@ -117,8 +117,8 @@ test('a commit decides at most once', () => {
   )
 })
 
-test('committed is proposed only with a good vote of each branch, for this list and with the opening that is recorded', () => {
-  fc.assert(
+test('committed is proposed only with a good vote of each branch, for this list and with the opening that is recorded', async () => {
+  await fc.assert(
     fc.property(histories, (history) => {
       const { proposals, good } = run(history)
       for (const { outcome, branches } of proposals) {
@@ -133,8 +133,8 @@ test('committed is proposed only with a good vote of each branch, for this list 
   )
 })
 
-test('committed names every branch of the list that its digest binds', () => {
-  fc.assert(
+test('committed names every branch of the list that its digest binds', async () => {
+  await fc.assert(
     fc.property(histories, (history) => {
       for (const { outcome, digest, branches } of run(history).proposals) {
         if (outcome !== 'committed') continue
@@ -146,8 +146,8 @@ test('committed names every branch of the list that its digest binds', () => {
   )
 })
 
-test('every proposal is well formed, and a reply for a kept id always has a record', () => {
-  fc.assert(
+test('every proposal is well formed, and a reply for a kept id always has a record', async () => {
+  await fc.assert(
     fc.property(histories, (history) => {
       const { proposals, answeredReadOnly } = run(history)
       if (parseId(history.of).mark === 'kept') expect(answeredReadOnly).toBe(false)
@@ -160,8 +160,8 @@ test('every proposal is well formed, and a reply for a kept id always has a reco
   )
 })
 
-test('a commit whose timer fires on time decides by the end of its budget', () => {
-  fc.assert(
+test('a commit whose timer fires on time decides by the end of its budget', async () => {
+  await fc.assert(
     fc.property(histories, ({ of, steps }) => {
       const commit = newCommit(of, false)
       for (const [event] of steps) advanceCommit(commit, event, 0, timing)

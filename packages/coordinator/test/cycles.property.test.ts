@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { breakCycles, type Edge } from '../src/deadlocks/core/cycles.ts'
 
@@ -10,8 +10,8 @@ function hasCycle(edges: readonly Edge<number>[]): boolean {
 
 const graphs = fc.array(fc.record({ waiter: fc.nat(7), holder: fc.nat(7) }), { maxLength: 20, size: 'max' })
 
-test('breakCycles reports only simple cycles of the remaining graph, and leaves no cycle', () => {
-  fc.assert(
+test('breakCycles reports only simple cycles of the remaining graph, and leaves no cycle', async () => {
+  await fc.assert(
     fc.property(graphs, fc.nat(), (edges, choice) => {
       let left = edges
       breakCycles(edges, (cycle) => {

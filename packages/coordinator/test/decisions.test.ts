@@ -1,5 +1,5 @@
 import { type DecidedBranch, type Decision, isOpen, type TransactionId } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { lookUp } from '../src/core/inquiry.ts'
 import { firstFormat } from '../src/core/machine/format.ts'
@@ -217,8 +217,8 @@ describe('R16: hazards', () => {
 })
 
 describe('for every log', () => {
-  test('two replicas that apply it have the same state and return the same results', () => {
-    fc.assert(
+  test('two replicas that apply it have the same state and return the same results', async () => {
+    await fc.assert(
       fc.property(fc.array(commands, { maxLength: 40 }), (log) => {
         const [one, two] = [new Log(), new Log()]
         for (const command of log) expect(one.apply(command)).toEqual(two.apply(command))
@@ -227,8 +227,8 @@ describe('for every log', () => {
     )
   })
 
-  test('the result for an id never changes, and its record changes only in settled and hazards', () => {
-    fc.assert(
+  test('the result for an id never changes, and its record changes only in settled and hazards', async () => {
+    await fc.assert(
       fc.property(fc.array(commands, { maxLength: 60 }), (commandsOfLog) => {
         const log = new Log()
         const results = new Map<TransactionId, string>()
@@ -244,8 +244,8 @@ describe('for every log', () => {
     )
   })
 
-  test('a committed record has a good vote with its opening for every branch', () => {
-    fc.assert(
+  test('a committed record has a good vote with its opening for every branch', async () => {
+    await fc.assert(
       fc.property(fc.array(commands, { maxLength: 40 }), (commandsOfLog) => {
         const log = new Log()
         for (const command of commandsOfLog) log.apply(command)
@@ -259,8 +259,8 @@ describe('for every log', () => {
     )
   })
 
-  test('the index of unsettled records is exactly the records that are not settled', () => {
-    fc.assert(
+  test('the index of unsettled records is exactly the records that are not settled', async () => {
+    await fc.assert(
       fc.property(fc.array(commands, { maxLength: 40 }), (commandsOfLog) => {
         const log = new Log()
         for (const command of commandsOfLog) log.apply(command)
@@ -274,8 +274,8 @@ describe('for every log', () => {
     )
   })
 
-  test('a look leaves the space as it was (R3)', () => {
-    fc.assert(
+  test('a look leaves the space as it was (R3)', async () => {
+    await fc.assert(
       fc.property(fc.array(commands, { maxLength: 20 }), ids, (commandsOfLog, of) => {
         const log = new Log()
         for (const command of commandsOfLog) log.apply(command)

@@ -9,7 +9,7 @@ import {
   ownerName,
   sealList,
 } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { defaultSettings } from '../src/core/settings.ts'
 import { LeaderHarness, on, replicaId, settled } from './leader-harness.ts'
@@ -343,20 +343,17 @@ describe('an unusable message', () => {
       })
       .filter((bytes) => !isReadable(bytes))
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(fc.tuple(fc.constantFrom(...subjects), fc.oneof(damaged, fc.uint8Array()))),
-        async (all) => {
-          const harness = LeaderHarness.leading()
-          const request = harness.request(
-            { type: 'commit', ...sealedCommit(), leftMs: 9_000, wait: 'decided' },
-            { request: 99 },
-          )
-          for (const [subject, payload] of all) harness.bus.bring({ subject, payload, replyTo: inbox })
-          for (const one of [p, q]) harness.sendAs(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
-          await settled()
-          expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
-        },
-      ),
+      fc.property(fc.array(fc.tuple(fc.constantFrom(...subjects), fc.oneof(damaged, fc.uint8Array()))), async (all) => {
+        const harness = LeaderHarness.leading()
+        const request = harness.request(
+          { type: 'commit', ...sealedCommit(), leftMs: 9_000, wait: 'decided' },
+          { request: 99 },
+        )
+        for (const [subject, payload] of all) harness.bus.bring({ subject, payload, replyTo: inbox })
+        for (const one of [p, q]) harness.sendAs(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
+        await settled()
+        expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
+      }),
       { numRuns: 50 },
     )
   })

@@ -1,6 +1,6 @@
 import type { Decision, TransactionId } from '@verdict/protocol'
 import type { LogIndex } from '@verdict/raft'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Command, encodeCommand } from '../src/core/machine/command.ts'
 import { type Applied, decisions } from '../src/core/machine/decisions.ts'
 import { formatOf, newestFormat } from '../src/core/machine/format.ts'

@@ -1,5 +1,5 @@
 import { isOpen, parseId, type TransactionId } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Command } from '../src/core/machine/command.ts'
 import { firstFormat } from '../src/core/machine/format.ts'
@@ -275,8 +275,8 @@ describe('R11: in every log', () => {
 
   const logs = fc.oneof(fc.array(olderCommands, { maxLength: 60 }), raisedLogs)
 
-  test('a record is deleted only behind the horizon, and only when it is needed no more', () => {
-    fc.assert(
+  test('a record is deleted only behind the horizon, and only when it is needed no more', async () => {
+    await fc.assert(
       fc.property(logs, (commandsOfLog) => {
         const log = new Log(firstFormat)
         for (const command of commandsOfLog) {
@@ -294,8 +294,8 @@ describe('R11: in every log', () => {
     )
   })
 
-  test('every deletable record is gone once deletion has caught up', () => {
-    fc.assert(
+  test('every deletable record is gone once deletion has caught up', async () => {
+    await fc.assert(
       fc.property(logs, (commandsOfLog) => {
         const log = new Log(firstFormat)
         for (const command of commandsOfLog) log.apply(command)

@@ -1,7 +1,7 @@
 // Must be loaded before undici. The published package has it as a separate file for that reason.
 import type { Dispatcher } from 'undici'
 
-/** Where the `fetch` of Node 22 and 24 finds the global dispatcher, like every undici before version 8. */
+/** Where every undici before version 8 finds the global dispatcher. */
 export const legacyKey: symbol = Symbol.for('undici.globalDispatcher.1')
 
 const earlier: Dispatcher | undefined = Reflect.get(globalThis, legacyKey)

@@ -1,11 +1,10 @@
-// From Node 26, `fetch` is that of undici 8. This file lets it work with an installed undici 6 or 7.
+// Node's `fetch` is that of undici 8. This file lets it work with an installed undici 6 or 7.
 import undici, { type Dispatcher, util } from 'undici'
 
 type Handler = Dispatcher.DispatchHandler
 
-/** Whether Node has undici 8 or later, and the installed undici is older. */
-export const isFetchNewer: boolean =
-  Number.parseInt(process.versions['undici'] ?? '', 10) >= 8 && !('Dispatcher1Wrapper' in undici)
+/** Whether the installed undici is older than version 8. */
+export const isFetchNewer: boolean = !('Dispatcher1Wrapper' in undici)
 
 /** Where that `fetch` finds the global dispatcher. Before 7.27, undici does not set this key. */
 export const newerKey: symbol = Symbol.for('undici.globalDispatcher.2')

@@ -1,7 +1,7 @@
 import { OrderedMap } from '@js-sdsl/ordered-map'
 import type { DueTime } from '@verdict/participant'
 import { type CallKey, encodePayload, type GroupId, participantName } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, expect, test, vi } from 'vitest'
 import { Environment } from '../src/environment.ts'
 import { CallIndex } from '../src/outbox/job-index.ts'
@@ -60,7 +60,7 @@ const steps = fc.record({
   }),
 })
 
-test('the index gives the same results as a scan of all calls, after any changes', () => {
+test('the index gives the same results as a scan of all calls, after any changes', async () => {
   const property = fc.property(fc.array(steps, { maxLength: 100, size: 'max' }), (history) => {
     const locked = new Set<CallKey>()
     const isLocked = (key: CallKey): boolean => locked.has(key)
@@ -94,7 +94,7 @@ test('the index gives the same results as a scan of all calls, after any changes
     }
     expect([...index]).toEqual([...all])
   })
-  fc.assert(property, { numRuns: 60 })
+  await fc.assert(property, { numRuns: 60 })
 })
 
 const nowMs = 1_000

@@ -1,5 +1,5 @@
 import type { TransactionId } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, expect, test } from 'vitest'
 import { LockAbandonedError, LockDeadlockError, type LockMode, LockTable, LockTimeoutError } from '../src/locks.ts'
 
@@ -137,7 +137,7 @@ const steps = fc.array(
 
 test('a granted lock is held until its release, is compatible with the other locks, and is granted once conflicting locks are released', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, async (history) => {
+    fc.property(steps, async (history) => {
       locks = new LockTable(clock)
       const owners = [a, b, c].map((owner) => ({ owner, requested: 0, granted: [] as LockMode[] }))
       const check = (): void => {

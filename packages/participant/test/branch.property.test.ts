@@ -1,5 +1,5 @@
 import type { Digest } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { BranchEffect, BranchEvent } from '../src/core/branch.ts'
 import type { CommitResult, PrepareResult } from '../src/core/row.ts'
@@ -102,8 +102,8 @@ describe('for any sequence of events on a branch', () => {
     fc.array(fc.integer({ min: 0, max: 4_000 }), { minLength: 25, maxLength: 25 }),
   )
 
-  test('calls run once each and in order, it is prepared or committed at most once, and nothing runs afterwards', () => {
-    fc.assert(
+  test('calls run once each and in order, it is prepared or committed at most once, and nothing runs afterwards', async () => {
+    await fc.assert(
       fc.property(history, ([events, steps]) => {
         const { effects } = play(events, steps)
         const runs = effects.flatMap((effect) => (effect.kind === 'run' ? [effect.n] : []))
@@ -116,8 +116,8 @@ describe('for any sequence of events on a branch', () => {
     )
   })
 
-  test('a prepared vote covers exactly the calls that ran, and is sent after preparing', () => {
-    fc.assert(
+  test('a prepared vote covers exactly the calls that ran, and is sent after preparing', async () => {
+    await fc.assert(
       fc.property(history, ([events, steps]) => {
         const { effects } = play(events, steps)
         const vote = effects.findIndex((effect) => effect.kind === 'vote' && effect.vote.kind === 'prepared')
@@ -130,8 +130,8 @@ describe('for any sequence of events on a branch', () => {
     )
   })
 
-  test('a one-phase commit replies committed only for exactly the calls that ran, and after the commit', () => {
-    fc.assert(
+  test('a one-phase commit replies committed only for exactly the calls that ran, and after the commit', async () => {
+    await fc.assert(
       fc.property(history, ([events, steps]) => {
         const { effects } = play(events, steps)
         const replyIndex = effects.findIndex(
@@ -147,8 +147,8 @@ describe('for any sequence of events on a branch', () => {
     )
   })
 
-  test('the same history gives the same effects, and the state is plain data', () => {
-    fc.assert(
+  test('the same history gives the same effects, and the state is plain data', async () => {
+    await fc.assert(
       fc.property(history, ([events, steps]) => {
         const first = play(events, steps)
         expect(play(events, steps)).toEqual(first)

@@ -1,5 +1,5 @@
 import type { TransactionId } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { CommitWaits, type WaitEvent, type Waiter } from '../src/visibility/core/commit-waits.ts'
 
@@ -70,7 +70,7 @@ test('a waiter that has left causes no further requests', () => {
   expect(at(3_000, { kind: 'timer' })).toEqual([])
 })
 
-test('a waiter catches up only after earlier commits are applied, however late replies arrive (R38)', () => {
+test('a waiter catches up only after earlier commits are applied, however late replies arrive (R38)', async () => {
   const action = fc.constantFrom('prepare', 'decide', 'apply', 'begin', 'list', 'list', 'answer', 'answer', 'tick')
   const property = fc.property(fc.array(fc.tuple(action, fc.nat(50)), { minLength: 80, maxLength: 160 }), (steps) => {
     const waits = new CommitWaits<Waiter & { needs: TransactionId[] }>()
@@ -98,5 +98,5 @@ test('a waiter catches up only after earlier commits are applied, however late r
       if (what === 'tick') send({ kind: 'timer' })
     }
   })
-  fc.assert(property)
+  await fc.assert(property)
 })

@@ -26,7 +26,7 @@ const open: ServerResponse[] = []
 process.on('message', (message) => {
   if (message === 'answer') {
     for (const response of open) response.end('served')
-    process.disconnect()
+    process.disconnect?.()
   } else {
     const signal = message as NodeJS.Signals
     process.once(signal, () => console.error(`repeated ${signal}`))

@@ -54,7 +54,7 @@ await request.run('the first', () => payments.serve({ until: 'SIGTERM', settings
 
 const answer = (_request: object, response: { end(text: string): unknown }): void => {
   process.once('message', () => {
-    process.disconnect()
+    process.disconnect?.()
     response.end(store.log.includes('stop') ? 'stopped' : 'served')
   })
   process.send?.('asked')

@@ -17,7 +17,7 @@ export class Pooler implements AsyncDisposable {
 
   private constructor(serverPort: number) {
     this.#session = connect(serverPort, '127.0.0.1').on('error', () => undefined)
-    this.#session.on('data', (bytes) => {
+    this.#session.on('data', (bytes: Buffer) => {
       if (this.#isWelcomed) this.#client?.write(bytes)
       else this.#greet(bytes)
     })
@@ -27,7 +27,7 @@ export class Pooler implements AsyncDisposable {
       client.once('data', (startup) => {
         if (this.#isWelcomed) client.write(this.#welcome)
         else this.#session.write(startup)
-        client.on('data', (bytes) => bytes[0] === terminate || this.#session.write(bytes))
+        client.on('data', (bytes: Buffer) => bytes[0] === terminate || this.#session.write(bytes))
       })
     })
   }

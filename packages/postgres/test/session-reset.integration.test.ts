@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { OpenBranch, Resource } from '@verdict/participant'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { until } from '../../../infra/servers/until.ts'
@@ -124,7 +124,8 @@ describe('each branch finds the state of a new connection of its pool, whatever 
     hook(pool)
     const resource = postgres({ pool, capacity: 2, db: (own) => own })
     await resource.start({ participant: payments })
-    const [order = []] = fc.sample(fc.shuffledSubarray([...statements.keys()], { minLength: statements.length }), 1)
+    const orders = fc.shuffledSubarray([...statements.keys()], { minLength: statements.length })
+    const [order = []] = await fc.sample(orders, { numRuns: 1 })
     const found = async (pool: pg.Pool): Promise<unknown[]> => (await pool.query(look)).rows
     const sessions = new Set<unknown>()
     const work = async (): Promise<void> => {

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Resource } from '@verdict/participant'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type PostgresSession, postgres } from '../src/resource.ts'
@@ -146,7 +146,7 @@ test.each(pools)(
     const resource: Resource<Session> = postgres({ pool, db: (own) => own, capacity: 1 })
     await resource.start({ participant: payments })
     let committed = 0
-    const property = fc.asyncProperty(groups, async (given) => {
+    const property = fc.property(groups, async (given) => {
       const first = count
       const branch = await resource.open({ lockTimeoutMs: 1_000 })
       const rows = await runAll(branch.session, given).catch(() => [])

@@ -24,7 +24,7 @@ export class Wire implements AsyncDisposable {
       this.#clients.add(client)
       client.on('error', () => undefined).on('close', () => server.destroy())
       server.on('error', () => undefined).on('close', () => this.#isSilent || client.destroy())
-      client.on('data', (bytes) => {
+      client.on('data', (bytes: Buffer) => {
         if (!this.#isServersTurn) this.#turns += 1
         this.#isServersTurn = true
         if (this.#cutAfter !== undefined && bytes.includes(this.#cutAfter)) {
@@ -44,7 +44,7 @@ export class Wire implements AsyncDisposable {
         if (from && to && bytes.includes(from)) bytes.write(to, bytes.indexOf(from))
         server.write(bytes)
       })
-      server.on('data', (bytes) => {
+      server.on('data', (bytes: Buffer) => {
         this.#isServersTurn = false
         if (this.#isStalled) server.pause()
         if (this.#isSilent) return

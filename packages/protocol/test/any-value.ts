@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { runInThisContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** The path of a value that cannot be sent, as an error names it: `.lines[0]`. */
 export class Stuck {

@@ -29,7 +29,7 @@ import {
   type TraceContext,
   type TransactionId,
 } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const nameCharacters = 'abcdefghijklmnopqrstuvwxyz0123456789-'.split('')
 

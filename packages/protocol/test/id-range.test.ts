@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   type Epoch,
@@ -26,14 +26,14 @@ const holds = (ranges: readonly IdRange[], id: string): number =>
 // Near each other, and of any size: the digits of both differ at any position.
 const epochs = fc.oneof(fc.nat(2_000), fc.nat(2 ** 32 - 1))
 
-test('the ids up to an epoch are those with this epoch or a lower one, each in one range', () => {
+test('the ids up to an epoch are those with this epoch or a lower one, each in one range', async () => {
   // Each pair around the first epochs in which a digit replaces a letter, and where a second one begins.
   const first = Array.from({ length: 70 }, (_, epoch) => ({ epoch, id: idOf(epoch) }))
   for (const { epoch: floor } of first) {
     const ranges = idsUpTo(group, floor as Epoch)
     for (const { epoch, id } of first) expect(holds(ranges, id), `${epoch} up to ${floor}`).toBe(epoch <= floor ? 1 : 0)
   }
-  fc.assert(
+  await fc.assert(
     fc.property(epochs, epochs, fc.nat(255), (floor, epoch, seed) => {
       expect(holds(idsUpTo(group, floor as Epoch), idOf(epoch, seed))).toBe(epoch <= floor ? 1 : 0)
     }),
@@ -46,8 +46,8 @@ test('those of a group whose name begins alike are not among them', () => {
   for (const name of ['main2', 'mai', 'a', 'other']) expect(holds(ranges, idOf(1, 1, name))).toBe(0)
 })
 
-test('pages that continue behind the last id have each id once', () => {
-  fc.assert(
+test('pages that continue behind the last id have each id once', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(epochs, fc.nat(255)), { maxLength: 30 }),
       epochs,

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   type Call,
@@ -16,8 +16,8 @@ import { encodeLocalPacket, localOperation, localPacketBytes } from '../src/inte
 import { LocalPacket } from '../src/wire/local-packet.ts'
 import { ids, tokens } from './arbitrary.ts'
 
-const [id] = fc.sample(ids, 1)
-const [token] = fc.sample(tokens(), 1)
+const [id] = await fc.sample(ids, { numRuns: 1 })
+const [token] = await fc.sample(tokens(), { numRuns: 1 })
 const bytes = Buffer.alloc(64, 1)
 const large = new Uint8Array(5_000)
 const trace = { traceparent: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`, tracestate: '€'.repeat(512) }

@@ -21,7 +21,7 @@ import {
   type TransactionId,
   transactionId,
 } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { base32ToNumber, isBase32, numberToBase32, toBase32 } from '../src/model/base32.ts'
 import { calledBranches, groupIds, ids, participants } from './arbitrary.ts'
@@ -43,8 +43,8 @@ function circle(): unknown {
 }
 
 describe('base32', () => {
-  test('bytes become text of the length that their bits take, and different bytes different text', () => {
-    fc.assert(
+  test('bytes become text of the length that their bits take, and different bytes different text', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ maxLength: 40 }), (a, b) => {
         expect(isBase32(toBase32(a), a.length * 8)).toBe(true)
         expect(toBase32(a) === toBase32(b)).toBe(Buffer.compare(a, b) === 0)
@@ -52,8 +52,8 @@ describe('base32', () => {
     )
   })
 
-  test('numbers are read back', () => {
-    fc.assert(fc.property(fc.nat(0xffff_ffff), (n) => base32ToNumber(numberToBase32(n, 32)) === n))
+  test('numbers are read back', async () => {
+    await fc.assert(fc.property(fc.nat(0xffff_ffff), (n) => base32ToNumber(numberToBase32(n, 32)) === n))
   })
 
   test('RFC 4648 agrees', () => {
@@ -73,8 +73,8 @@ describe('names', () => {
     }
   })
 
-  test('a group with its incarnation is read back', () => {
-    fc.assert(
+  test('a group with its incarnation is read back', async () => {
+    await fc.assert(
       fc.property(groupIds, (group) => {
         const { name, incarnation } = parseGroupId(group)
         expect(`${name}_${incarnation}`).toBe(group)
@@ -86,8 +86,8 @@ describe('names', () => {
 })
 
 describe('ids', () => {
-  test('parts of an id are what it was made of', () => {
-    fc.assert(
+  test('parts of an id are what it was made of', async () => {
+    await fc.assert(
       fc.property(ids, (id) => {
         const { random, ...parts } = parseId(id)
         expect(transactionId(id)).toBe(id)
@@ -98,13 +98,13 @@ describe('ids', () => {
     )
   })
 
-  test('any text that is not an id is refused', () => {
-    fc.assert(
+  test('any text that is not an id is refused', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 120 }), (text) =>
         ['bad-id', 'bad-name'].includes(codeOf(() => parseId(text))),
       ),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(ids, fc.constantFrom('', '_', '.', 'A', ' ', '\n'), (id, more) => {
         const changed = more === '' ? id.slice(1).slice(0, -1) : id + more
         expect(['bad-id', 'bad-name']).toContain(codeOf(() => parseId(changed)))
@@ -126,15 +126,15 @@ describe('ids', () => {
     }
   })
 
-  test('the error for a truncated id states that its end is missing', () => {
-    for (const id of fc.sample(ids, { numRuns: 10, seed: 1 }))
+  test('the error for a truncated id states that its end is missing', async () => {
+    for (const id of await fc.sample(ids, { numRuns: 10, seed: 1 }))
       expect(() => parseId(id.slice(0, -1))).toThrow('is not a transaction id: its end is missing.')
   })
 })
 
 describe('lists', () => {
-  test('the order in which branches were opened does not matter', () => {
-    fc.assert(
+  test('the order in which branches were opened does not matter', async () => {
+    await fc.assert(
       fc.property(ids, calledBranches, (id, branches) => {
         const list = sealList(branches)
         expect(sealList(branches.toReversed())).toEqual(list)
@@ -145,8 +145,8 @@ describe('lists', () => {
     )
   })
 
-  test('the digest changes with each field of each branch, and with the id', () => {
-    fc.assert(
+  test('the digest changes with each field of each branch, and with the id', async () => {
+    await fc.assert(
       fc.property(ids, ids, calledBranches, (id, other, branches) => {
         const digest = digestOf(id, sealList(branches))
         fc.pre(id !== other)
@@ -196,7 +196,7 @@ describe('lists', () => {
 })
 
 describe('payloads', () => {
-  test('plain data is read back', () => {
+  test('plain data is read back', async () => {
     const value = {
       at: new Date(1_700_000_000_123),
       big: 2n ** 63n,
@@ -205,7 +205,7 @@ describe('payloads', () => {
       list: [null, -1.5],
     }
     expect(decodePayload(encodePayload(value, 'it'), 'it')).toEqual(value)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 5 }), (json) => {
         // The library renames the key that would reach a prototype.
         fc.pre(!JSON.stringify(json).includes('__proto__'))
@@ -228,8 +228,8 @@ describe('payloads', () => {
   })
 })
 
-test('a participant is found by its own name only', () => {
-  fc.assert(
+test('a participant is found by its own name only', async () => {
+  await fc.assert(
     fc.property(calledBranches, participants, (branches, stranger) => {
       fc.pre(branches.every(({ participant }) => participant !== stranger))
       expect(branchOf(sealList(branches), stranger)).toBeUndefined()

@@ -10,15 +10,15 @@ import {
   senderOf,
   subjects,
 } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { groupIds, groups, owners, participants, tokens } from './arbitrary.ts'
 
 const ours = namespace('shop')
 const of = subjects(ours)
 
-test('readers find the sender that writers named', () => {
-  fc.assert(
+test('readers find the sender that writers named', async () => {
+  await fc.assert(
     fc.property(groupIds, groups, owners, participants, tokens<never>(), (group, name, owner, participant, token) => {
       expect(readOwner(of.hello(name, owner))).toBe(owner)
       expect(readOwner(of.firstCall(participant, owner))).toBe(owner)
@@ -36,8 +36,8 @@ test('readers find the sender that writers named', () => {
   )
 })
 
-test('the sender of a reply is read from its subject', () => {
-  fc.assert(
+test('the sender of a reply is read from its subject', async () => {
+  await fc.assert(
     fc.property(owners, tokens<never>(), participants, groupIds, (owner, token, participant, group) => {
       const inbox = of.inbox(owner, token)
       const byParticipant = { kind: 'participant', participant } as const
@@ -48,8 +48,8 @@ test('the sender of a reply is read from its subject', () => {
   )
 })
 
-test('every subject names its sender', () => {
-  fc.assert(
+test('every subject names its sender', async () => {
+  await fc.assert(
     fc.property(groupIds, groups, owners, participants, tokens<never>(), (group, name, owner, participant, token) => {
       const requests = [
         of.hello(name, owner),
@@ -71,8 +71,8 @@ test('every subject names its sender', () => {
   )
 })
 
-test('an inbox belongs to one owner of one namespace', () => {
-  fc.assert(
+test('an inbox belongs to one owner of one namespace', async () => {
+  await fc.assert(
     fc.property(owners, owners, tokens<never>(), (owner, other, token) => {
       const inbox = of.inbox(owner, token)
       expect(isInboxOf(inbox, ours, owner)).toBe(true)

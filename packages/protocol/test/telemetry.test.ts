@@ -11,7 +11,7 @@ import {
   otherLabel,
   traceField,
 } from '@verdict/protocol/telemetry'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { traces } from './arbitrary.ts'
 
@@ -26,8 +26,8 @@ const spanOf = (found: TraceContext | undefined): SpanContext | undefined =>
   trace.getSpanContext(contextOf(found, ROOT_CONTEXT))
 
 describe('the trace field of a message', () => {
-  test('names the span of a context, and is read as that span', () => {
-    fc.assert(
+  test('names the span of a context, and is read as that span', async () => {
+    await fc.assert(
       fc.property(spanContexts, fc.option(fc.constant('vendor=1,other=2'), { nil: undefined }), (span, state) => {
         const traceState = state === undefined ? undefined : createTraceState(state)
         const within = trace.setSpanContext(ROOT_CONTEXT, { ...span, ...(traceState && { traceState }) })
@@ -40,8 +40,8 @@ describe('the trace field of a message', () => {
     )
   })
 
-  test('that was read is written as it was', () => {
-    fc.assert(
+  test('that was read is written as it was', async () => {
+    await fc.assert(
       fc.property(traces, (read) => {
         fc.pre(spanOf(read) !== undefined) // nearly always: a random id is not zero
         expect(traceField(spanOf(read))).toEqual({ trace: read })

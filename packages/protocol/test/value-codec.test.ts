@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { decodePayload, encodePayload } from '@verdict/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import { anyValue, promised, Stuck, scramble } from './any-value.ts'
@@ -72,8 +72,8 @@ const data = fc.anything({
 })
 
 describe('data', () => {
-  test('is written as 0.1.0 writes it, and read as it is', () => {
-    fc.assert(
+  test('is written as 0.1.0 writes it, and read as it is', async () => {
+    await fc.assert(
       fc.property(data, (value) => {
         const bytes = bytesOf(value)
         expect(read(bytes)).toEqual(value)
@@ -103,8 +103,8 @@ function containsMinusZero(value: unknown): boolean {
 }
 
 describe('every kind of value', () => {
-  test('arrives as its type promises, or is refused with its path', () => {
-    fc.assert(
+  test('arrives as its type promises, or is refused with its path', async () => {
+    await fc.assert(
       fc.property(anyValue, (sample) => {
         const expected = promised(sample)
         if (expected instanceof Stuck) {
@@ -116,8 +116,8 @@ describe('every kind of value', () => {
     )
   })
 
-  test('shares no memory with what it was read from', () => {
-    fc.assert(
+  test('shares no memory with what it was read from', async () => {
+    await fc.assert(
       fc.property(anyValue, (sample) => {
         const expected = promised(sample)
         fc.pre(!(expected instanceof Stuck))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeMessage, encodeMessage, maxHeaderBytes } from '../src/core/leader/codec.ts'
 import type { Append, Message } from '../src/core/leader/message.ts'
@@ -95,16 +95,16 @@ const message: fc.Arbitrary<Message> = fc.oneof(
   })),
 ) as fc.Arbitrary<Message>
 
-test('every message is decoded as it was encoded', () => {
-  fc.assert(
+test('every message is decoded as it was encoded', async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       expect(decodeMessage(encodeMessage(sent))).toEqual(sent)
     }),
   )
 })
 
-test('an encoded append is no larger than its estimate', () => {
-  fc.assert(
+test('an encoded append is no larger than its estimate', async () => {
+  await fc.assert(
     fc.property(append, (sent) => {
       const counted = sent.entries.reduce((bytes, entry) => bytes + entryBytes(entry), maxHeaderBytes)
       expect(encodeMessage(sent).length).toBeLessThanOrEqual(counted)
@@ -112,8 +112,8 @@ test('an encoded append is no larger than its estimate', () => {
   )
 })
 
-test('a message that is truncated, or followed by more bytes, is refused', () => {
-  fc.assert(
+test('a message that is truncated, or followed by more bytes, is refused', async () => {
+  await fc.assert(
     fc.property(message, fc.nat(), (sent, choice) => {
       const bytes = encodeMessage(sent)
       expect(() => decodeMessage(bytes.slice(0, choice % bytes.length))).toThrow(MalformedMessageError)
@@ -122,13 +122,13 @@ test('a message that is truncated, or followed by more bytes, is refused', () =>
   )
 })
 
-test('arbitrary bytes are quickly decoded or refused, and cause no other error', () => {
+test('arbitrary bytes are quickly decoded or refused, and cause no other error', async () => {
   const mutated = fc.tuple(message, fc.nat(), fc.nat(255)).map(([sent, position, value]) => {
     const bytes = encodeMessage(sent).slice()
     bytes[position % bytes.length] = value
     return bytes
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(mutated, fc.uint8Array({ maxLength: 100 })), (bytes) => {
       try {
         decodeMessage(bytes)

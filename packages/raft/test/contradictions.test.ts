@@ -1,5 +1,5 @@
 import { Simulation } from '@verdict/runtime/simulated'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { encodeMessage } from '../src/core/leader/codec.ts'
 import type { Append, Message } from '../src/core/leader/message.ts'
@@ -189,7 +189,7 @@ test.each([
   ['voter on Paxos', ['n1', 'n2', 'n3'], 'paxos'],
 ] as const)('no message of others, true or forged, makes a %s fail', async (_, members, consensus) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(act, { minLength: 1, maxLength: 40 }), async (acts) => {
+    fc.property(fc.array(act, { minLength: 1, maxLength: 40 }), async (acts) => {
       const failed = (await sendForgeries(acts, members as readonly string[] as readonly ReplicaId[], consensus)).find(
         ({ kind }) => kind === 'failed',
       )

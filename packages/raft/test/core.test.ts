@@ -1,5 +1,5 @@
 import { InvariantError } from '@verdict/runtime/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { lastIndexOf, lastTermOf } from '../src/core/leader/log.ts'
 import { catchingUpTo } from '../src/core/leader/replication-lag.ts'
@@ -404,10 +404,10 @@ test('a follower that refuses entries which it acknowledged gets one append for 
   }
 })
 
-test('bytes in flight to one follower are limited, however much waits', () => {
+test('bytes in flight to one follower are limited, however much waits', async () => {
   const settings = { maxAppendBytes: 4000, maxAppendsInFlight: 3 }
   const batches = fc.array(fc.array(fc.nat(3900), { maxLength: 10 }), { maxLength: 8 })
-  fc.assert(
+  await fc.assert(
     fc.property(batches, (turns) => {
       const core = new DrivenCore({ voters: three, settings }).campaign('n2').acknowledge('n2', 'n3')
       let inFlight = 0

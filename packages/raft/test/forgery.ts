@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Append, Message } from '../src/core/leader/message.ts'
 import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { encodeMembership, type Membership } from '../src/core/log/membership.ts'

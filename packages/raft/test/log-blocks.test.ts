@@ -1,5 +1,5 @@
 import { Simulation } from '@verdict/runtime/simulated'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { ConsensusName, Entry, LogIndex, Term } from '../src/core/log/entry.ts'
 import { entryBytes } from '../src/core/log/entry.ts'
@@ -22,8 +22,8 @@ const someEntries = fc
   .tuple(fc.integer({ min: 1, max: 2 ** 40 }), fc.array(fc.nat(2_000), { minLength: 1, maxLength: 200 }))
   .map(([first, sizes]) => entriesFrom(first, sizes))
 
-test('blocks have all entries in order, and are decoded as they were encoded', () => {
-  fc.assert(
+test('blocks have all entries in order, and are decoded as they were encoded', async () => {
+  await fc.assert(
     fc.property(someEntries, fc.integer({ min: 1, max: 300 }), (written, step) => {
       // With Paxos some entries were first proposed under a lower number.
       const entries = written.map((entry) => (entry.index % step === 0 ? { ...entry, origin: 2 as Term } : entry))
@@ -36,8 +36,8 @@ test('blocks have all entries in order, and are decoded as they were encoded', (
   )
 })
 
-test('a block stays within its limits, unless a single entry is larger', () => {
-  fc.assert(
+test('a block stays within its limits, unless a single entry is larger', async () => {
+  await fc.assert(
     fc.property(someEntries, (entries) => {
       for (const block of blocksOf(entries)) {
         expect(block.length).toBeLessThanOrEqual(maxBlockEntries)
@@ -77,7 +77,7 @@ test('a log of Paxos has the right entries after any writes, which keep all that
 
 async function checkChanges(consensus: ConsensusName): Promise<void> {
   await fc.assert(
-    fc.asyncProperty(someChanges, (changes) =>
+    fc.property(someChanges, (changes) =>
       onSimulatedDisk(consensus, async (open) => {
         let store = open()
         let log: readonly Entry[] = []

@@ -1,5 +1,5 @@
 import { InvariantError } from '@verdict/runtime/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   createLog,
@@ -56,8 +56,8 @@ test('logs are compared by their last term first, and by length only within a te
   expect(ends.map(([index, term]) => isUpToDate(log, at(index), term as Term))).toEqual([false, false, true, true])
 })
 
-test('truncation removes an entry and all that follow, and forgets that they were on disk', () => {
-  fc.assert(
+test('truncation removes an entry and all that follow, and forgets that they were on disk', async () => {
+  await fc.assert(
     fc.property(termsArbitrary, fc.nat(), (terms, choice) => {
       fc.pre(terms.length > 0)
       const log = logOf(terms)
@@ -78,8 +78,8 @@ test('entries that were not handed to the store wait to be written', () => {
   expect(unwritten(log, lastIndexOf(log))).toEqual(more)
 })
 
-test('the hints of both sides never skip the last position where two logs agree', () => {
-  fc.assert(
+test('the hints of both sides never skip the last position where two logs agree', async () => {
+  await fc.assert(
     fc.property(termsArbitrary, termsArbitrary, (leaderTerms, followerTerms) => {
       const leader = logOf(leaderTerms)
       const follower = logOf(followerTerms)
@@ -98,8 +98,8 @@ test('the hints of both sides never skip the last position where two logs agree'
   )
 })
 
-test('trimming keeps the requested entries and those that are not on disk, and the rest stays readable', () => {
-  fc.assert(
+test('trimming keeps the requested entries and those that are not on disk, and the rest stays readable', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 40 }), fc.integer({ min: 0, max: 40 }), (length, upTo) => {
       const log = createLog(at(0), 0 as Term, entriesOf(Array.from({ length }, () => 1)))
       const durable = Math.floor(length / 2)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { push, truncateFrom } from '../src/core/leader/log.ts'
 import { majorityOf } from '../src/core/leader/quorum.ts'
@@ -40,8 +40,8 @@ function majorities(voters: readonly ReplicaId[]): readonly (readonly ReplicaId[
   return sets.filter(({ length }) => length === majorityOf(voters.length))
 }
 
-test('any majority before a change shares a replica with any majority after it', () => {
-  fc.assert(
+test('any majority before a change shares a replica with any majority after it', async () => {
+  await fc.assert(
     fc.property(membership, change, (before, step) => {
       const after = changed(before, step)
       if (typeof after === 'string') return
@@ -52,8 +52,8 @@ test('any majority before a change shares a replica with any majority after it',
   )
 })
 
-test('a change keeps each list sorted, without duplicates and with a voter, and changes one replica only', () => {
-  fc.assert(
+test('a change keeps each list sorted, without duplicates and with a voter, and changes one replica only', async () => {
+  await fc.assert(
     fc.property(membership, change, (before, { kind, replica }) => {
       const after = changed(before, { kind, replica })
       if (typeof after === 'string') return
@@ -90,21 +90,21 @@ test('the last voter cannot be removed, and the number of members is limited', (
   )
 })
 
-test('a membership is decoded as it was encoded', () => {
-  fc.assert(
+test('a membership is decoded as it was encoded', async () => {
+  await fc.assert(
     fc.property(membership, (written) => {
       expect(decodeMembership(encodeMembership(written))).toEqual(written)
     }),
   )
 })
 
-test('arbitrary bytes are decoded as a membership or are refused', () => {
+test('arbitrary bytes are decoded as a membership or are refused', async () => {
   const mutated = fc.tuple(membership, fc.nat(), fc.nat(255)).map(([written, index, value]) => {
     const bytes = encodeMembership(written).slice()
     bytes[index % bytes.length] = value
     return bytes
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(mutated, fc.uint8Array({ maxLength: 40 })), (bytes) => {
       try {
         const { voters, learners } = decodeMembership(bytes)
@@ -116,11 +116,11 @@ test('arbitrary bytes are decoded as a membership or are refused', () => {
   )
 })
 
-test('the membership of the last entry is in force, however often the log is truncated and extended', () => {
+test('the membership of the last entry is in force, however often the log is truncated and extended', async () => {
   const steps = fc.array(fc.record({ newMembership: fc.option(membership), cutFrom: fc.option(fc.nat(20)) }), {
     maxLength: 40,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(membership, steps, (founding, history) => {
       const state = createState({
         id: 'n1' as ReplicaId,

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   acknowledged,
@@ -68,7 +68,7 @@ type Answer = {
   readonly other: number
 }
 
-test('replies in any order never reduce the matched index, and the next entry is after it', () => {
+test('replies in any order never reduce the matched index, and the next entry is after it', async () => {
   const answers = fc.array(
     fc.record<Answer>({
       kind: fc.constantFrom('sent', 'acknowledged', 'refused', 'lost'),
@@ -76,7 +76,7 @@ test('replies in any order never reduce the matched index, and the next entry is
       other: fc.nat(20),
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(answers, (history) => {
       const progress = createProgress(at(10))
       for (const { kind, one, other } of history) {

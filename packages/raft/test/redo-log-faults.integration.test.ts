@@ -113,7 +113,7 @@ function imageOf(path: string): Image {
  */
 function readWhenStable(file: string): Buffer | undefined {
   if (!existsSync(file)) return undefined
-  for (let previous = readFileSync(file); ; ) {
+  for (let previous = readFileSync(file); ;) {
     const bytes = readFileSync(file)
     if (bytes.equals(previous)) return bytes
     previous = bytes

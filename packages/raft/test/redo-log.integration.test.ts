@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { copyFile, cp, mkdir, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { open } from 'lmdb'
 import { expect, test } from 'vitest'
 import { startOptions } from '../../../infra/servers/process.ts'
@@ -47,8 +47,8 @@ function logOf(
 
 const empty = toSectors(Buffer.alloc(0), 0, (64 * pageBytes) / sectorBytes)
 
-test('a redo log returns all commits of its salt in order, written over those of an earlier one', () => {
-  fc.assert(
+test('a redo log returns all commits of its salt in order, written over those of an earlier one', async () => {
+  await fc.assert(
     fc.property(someCommits, someCommits, (earlier, commits) => {
       const { log } = logOf(commits, logOf(earlier, empty, earlierMark).log, mark)
       expect(decodeRedo(log, mark, true)).toEqual({ puts: commits.flat(), isDamaged: false })
@@ -57,9 +57,10 @@ test('a redo log returns all commits of its salt in order, written over those of
   )
 })
 
-test('a commit that a power cut tore is ignored, wherever it was torn, and those before it are complete', () => {
-  fc.assert(
-    fc.property(someCommits, someCommits, fc.infiniteStream(fc.boolean()), (earlier, commits, isLost) => {
+test('a commit that a power cut tore is ignored, wherever it was torn, and those before it are complete', async () => {
+  const endlessLosses = fc.iterator(fc.boolean(), { minLength: Number.POSITIVE_INFINITY })
+  await fc.assert(
+    fc.property(someCommits, someCommits, endlessLosses, (earlier, commits, isLost) => {
       const before = logOf(earlier, empty, earlierMark).log
       const { log, ends } = logOf(commits, before, mark)
       for (let sector = ends.at(-2) ?? 0; sector < (ends.at(-1) ?? 0); sector += sectorBytes)
@@ -73,8 +74,8 @@ test('a commit that a power cut tore is ignored, wherever it was torn, and those
   )
 })
 
-test('a missing commit before another one was damaged, because the later one requires it on disk', () => {
-  fc.assert(
+test('a missing commit before another one was damaged, because the later one requires it on disk', async () => {
+  await fc.assert(
     fc.property(fc.array(somePuts, { minLength: 2, maxLength: 6 }), fc.nat(), (commits, at) => {
       const { log, ends } = logOf(commits, empty, mark)
       const broken = at % (commits.length - 1)
@@ -106,8 +107,8 @@ const sectorCorruptions: Readonly<Record<string, (log: Buffer, sector: number, a
 
 test.each(Object.keys(sectorCorruptions))(
   'a last commit of which a sector %s was damaged: no power cut leaves that',
-  (corruption) => {
-    fc.assert(
+  async (corruption) => {
+    await fc.assert(
       fc.property(someCommits, someCommits, fc.nat(), fc.nat(), (earlier, commits, position, at) => {
         const { log, ends } = logOf(commits, logOf(earlier, empty, earlierMark).log, mark)
         const start = ends.at(-2) ?? 0
@@ -334,7 +335,7 @@ test('a read returns the whole log at any moment of any write', () =>
     for (let index = 2; index <= 200; index++) {
       const changes = new Map(index % 5 === 0 ? [[`k${index}`, Buffer.alloc(20_000)]] : [])
       const writing = store.write(batchOf({ entries: [entryAt(index, 1)], changes }), index % 7 === 0)
-      for (let isOver = false; !isOver; ) {
+      for (let isOver = false; !isOver;) {
         const { lastIndex } = store
         expect(store.read(1 as LogIndex, 999, Number.POSITIVE_INFINITY)).toHaveLength(lastIndex)
         isOver = await Promise.race([

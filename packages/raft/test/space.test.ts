@@ -1,5 +1,5 @@
 import { InvariantError } from '@verdict/runtime/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { OverlaySpace } from '../src/replica/overlay-space.ts'
 import type { LogStore } from '../src/store/store.ts'
@@ -23,8 +23,8 @@ const action = fc.oneof(
   fc.record({ kind: fc.constantFrom('take' as const, 'land' as const) }),
 )
 
-test('reads return every earlier write: collected, being written, or on disk', () => {
-  fc.assert(
+test('reads return every earlier write: collected, being written, or on disk', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 40 }), (actions) => {
       const disk = new Map<string, Uint8Array>()
       const model = new Map<string, Uint8Array>()

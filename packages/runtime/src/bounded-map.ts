@@ -1,4 +1,7 @@
-/** A map that drops its oldest entries beyond a limit. An entry that is set again is the newest. */
+/**
+ * A map that drops its oldest entries beyond a limit. An entry that is set again is the newest. Add entries only with
+ * `set`, because `getOrInsert` and `getOrInsertComputed` bypass the limit.
+ */
 export class BoundedMap<Key, Value> extends Map<Key, Value> {
   readonly #limit: number
   readonly #weigh: (value: Value) => number

@@ -28,7 +28,6 @@ export class OwnedElsewhereError extends Error {
 export class Ownership {
   readonly #lock: DatabaseSync
   readonly #note: string
-  #isHeld = true // `DatabaseSync.isOpen` came with Node 22.15
 
   /**
    * Locks a file on a local disk, and creates it if necessary. The file `<file>.txt` names the owner.
@@ -37,7 +36,8 @@ export class Ownership {
   constructor(file: string) {
     const path = resolve(file) // SQLite interprets some relative names
     this.#note = `${path}.txt`
-    this.#lock = openLock(path)
+    const sqlite = process.getBuiltinModule('node:sqlite') // most processes never need it
+    this.#lock = new sqlite.DatabaseSync(path)
     try {
       // SQLite lets several processes lock a read-only file, even exclusively.
       accessSync(path, constants.W_OK)
@@ -51,27 +51,12 @@ export class Ownership {
 
   /** Releases the lock. Idempotent. */
   release(): void {
-    if (!this.#isHeld) return
-    this.#isHeld = false
+    if (!this.#lock.isOpen) return
     try {
       rmSync(this.#note, { force: true }) // first, because another owner may write it afterwards
     } finally {
       this.#lock.close()
     }
-  }
-}
-
-/**
- * Loads SQLite when it is needed, without the warning that early versions of Node 24 print, since only a lock is used.
- */
-function openLock(path: string): DatabaseSync {
-  const warning = Object.getOwnPropertyDescriptor(process, 'emitWarning') ?? {}
-  process.emitWarning = () => {}
-  try {
-    const { DatabaseSync } = process.getBuiltinModule('node:sqlite')
-    return new DatabaseSync(path)
-  } finally {
-    Object.defineProperty(process, 'emitWarning', warning)
   }
 }
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BoundedMap } from '../src/bounded-map.ts'
 
@@ -11,14 +11,14 @@ test('the oldest entries are dropped, and one that is written again counts as ne
   ])
 })
 
-test('the map keeps the newest entries whose weights fit the limit, whatever was deleted or cleared in between', () => {
+test('the map keeps the newest entries whose weights fit the limit, whatever was deleted or cleared in between', async () => {
   const limit = 10
   const action = fc.record({
     kind: fc.constantFrom('set', 'set', 'set', 'set', 'delete', 'clear'),
     key: fc.nat(8),
     weight: fc.nat(12),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
       const map = new BoundedMap<number, number>(limit, (weight) => weight)
       let expected: (readonly [number, number])[] = []

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FairQuota } from '../src/index.ts'
 
@@ -27,11 +27,11 @@ test('a sender with a large share gets no more until other senders have as much'
   expect(Math.abs(shares.of('a') - shares.of('b'))).toBeLessThanOrEqual(1)
 })
 
-test('all senders together hold less than twice the quota, whatever they take and give back', () => {
+test('all senders together hold less than twice the quota, whatever they take and give back', async () => {
   const steps = fc.array(fc.record({ sender: fc.constantFrom('a', 'b', 'c', 'd', 'e'), takes: fc.boolean() }), {
     maxLength: 300,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 20 }), steps, (most, taken) => {
       const shares = new FairQuota(most)
       for (const { sender, takes } of taken) {

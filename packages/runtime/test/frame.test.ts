@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeFrame, encodeFrame, maxMessagesPerFrame } from '../src/nats/frame.ts'
 
 const messages = fc.array(fc.uint8Array({ maxLength: 50 }), { minLength: 1, maxLength: 10 })
 const frame = fc.record({ countedReply: fc.boolean(), messages })
 
-test('a frame is decoded as it was encoded, at any offset of its memory', () => {
-  fc.assert(
+test('a frame is decoded as it was encoded, at any offset of its memory', async () => {
+  await fc.assert(
     fc.property(frame, fc.nat(9), (sent, offset) => {
       const encoded = encodeFrame(sent)
       const moved = new Uint8Array(encoded.length + 20)
@@ -19,8 +19,8 @@ test('a frame is decoded as it was encoded, at any offset of its memory', () => 
   )
 })
 
-test('a truncated frame is invalid, or has the first messages only', () => {
-  fc.assert(
+test('a truncated frame is invalid, or has the first messages only', async () => {
+  await fc.assert(
     fc.property(frame, fc.nat(), (sent, position) => {
       const encoded = encodeFrame(sent)
       const read = decodeFrame(encoded.subarray(0, position % encoded.length))
@@ -29,8 +29,8 @@ test('a truncated frame is invalid, or has the first messages only', () => {
   )
 })
 
-test('a changed frame is decoded to a frame of exactly these bytes, or is invalid', () => {
-  fc.assert(
+test('a changed frame is decoded to a frame of exactly these bytes, or is invalid', async () => {
+  await fc.assert(
     fc.property(frame, fc.nat(), fc.nat(255), (sent, position, value) => {
       const changed = encodeFrame(sent)
       changed[position % changed.length] = value
@@ -41,8 +41,8 @@ test('a changed frame is decoded to a frame of exactly these bytes, or is invali
   )
 })
 
-test('any bytes are decoded without an error', () => {
-  fc.assert(
+test('any bytes are decoded without an error', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       const read = decodeFrame(bytes)
       if (read !== undefined) expect([...encodeFrame(read)]).toEqual([...bytes])

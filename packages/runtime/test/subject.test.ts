@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isFilter, isSubject, matches } from '../src/subject-syntax.ts'
 
@@ -15,8 +15,8 @@ function pattern(tokens: readonly string[]): RegExp {
   return new RegExp(`^${parts.join('\\.')}$`)
 }
 
-test('a filter matches the subjects that its wildcards stand for', () => {
-  fc.assert(
+test('a filter matches the subjects that its wildcards stand for', async () => {
+  await fc.assert(
     fc.property(filter, subject, (wanted, candidate) => {
       expect(matches(wanted, candidate)).toBe(pattern(wanted).test(candidate.join('.')))
     }),
@@ -24,8 +24,8 @@ test('a filter matches the subjects that its wildcards stand for', () => {
   )
 })
 
-test('every subject is a filter that matches itself', () => {
-  fc.assert(
+test('every subject is a filter that matches itself', async () => {
+  await fc.assert(
     fc.property(subject, (tokens) => {
       expect(isSubject(tokens.join('.'))).toBe(true)
       expect(isFilter(tokens.join('.'))).toBe(true)

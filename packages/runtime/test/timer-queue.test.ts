@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { TimerQueue } from '../src/timer-queue.ts'
 
@@ -45,8 +45,8 @@ const steps = fc.array(
   { maxLength: 80 },
 )
 
-test('returns the same keys at the same times as a map that is searched', () => {
-  fc.assert(
+test('returns the same keys at the same times as a map that is searched', async () => {
+  await fc.assert(
     fc.property(steps, (sequence) => {
       const queue = new TimerQueue<string>()
       const searched = new Searched()

@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { TransientMap } from '../src/transient-map.ts'
 
 const keys = fc.constantFrom<unknown>('a', 'b', 1, 2, null, undefined, {}, {}, Promise.resolve())
 const steps = fc.array(fc.tuple(fc.constantFrom('set', 'delete', 'next'), keys, fc.nat(3)), { size: 'large' })
 
-test('a TransientMap behaves like a Map, also if it changes during an iteration', () => {
-  fc.assert(
+test('a TransientMap behaves like a Map, also if it changes during an iteration', async () => {
+  await fc.assert(
     fc.property(steps, (sequence) => {
       const [map, model] = [new TransientMap<unknown, number>(), new Map<unknown, number>()]
       const [entries, modelEntries] = [map[Symbol.iterator](), model.entries()]

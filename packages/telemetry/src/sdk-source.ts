@@ -14,9 +14,9 @@ export interface SdkSource {
 
 /** The packages of the SDK, with the tested versions. */
 const versions = {
-  '@opentelemetry/sdk-node': '0.301',
-  '@opentelemetry/resources': '3.1',
-  '@opentelemetry/instrumentation-runtime-node': '0.37',
+  '@opentelemetry/sdk-node': '0.303',
+  '@opentelemetry/resources': '3.2',
+  '@opentelemetry/instrumentation-runtime-node': '0.40',
 }
 
 /** The SDK among the application's packages. */

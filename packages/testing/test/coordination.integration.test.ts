@@ -107,7 +107,7 @@ describe('a lock', () => {
     await using busy = await connect({ world: running.world, owner: 'busy', leaseTtlMs: 2_000 })
     await using lease = await busy.lock('ended')
     await operate('lock', 'end', 'ended')
-    for (const endsAtMs = Date.now() + 2_000; !lease.signal.aborted && Date.now() < endsAtMs; )
+    for (const endsAtMs = Date.now() + 2_000; !lease.signal.aborted && Date.now() < endsAtMs;)
       await (await busy.lock('another')).release()
     expect(lease.signal.reason).toBeInstanceOf(LeaseLost)
   })

@@ -111,7 +111,7 @@ async function play(seed: number) {
     },
   )
   const reported = writes.map((one) => ({ ...one }))
-  for (let known = -1; known !== pending.length; ) {
+  for (let known = -1; known !== pending.length;) {
     known = pending.length
     await Promise.all(pending)
   }

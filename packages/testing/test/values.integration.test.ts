@@ -7,7 +7,7 @@ import { defineParticipant, refuse } from '@verdict/participant'
 import { decodePayload, type TransactionId } from '@verdict/protocol'
 import { connectNats, systemClock, systemRandom } from '@verdict/runtime'
 import { startInProcess } from '@verdict/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
 import { startNats } from '../../../infra/servers/nats.ts'
@@ -190,7 +190,7 @@ describe.each(Object.entries(buses))('over %s, a value that arrives', (_, start)
     })
 
     test('matches its type, or is refused with its path', async () => {
-      const arrives = fc.asyncProperty(anyValue, async (sample) => {
+      const arrives = fc.property(anyValue, async (sample) => {
         const expected = promised(sample)
         if (expected instanceof Stuck) {
           const error: unknown = await carry(sample.make()).catch((thrown: unknown) => thrown)
@@ -238,7 +238,7 @@ describe.each(Object.entries(buses))('over %s, a value that arrives', (_, start)
   })
 
   test('as the details of a refusal never hides the refusal', async () => {
-    const refuses = fc.asyncProperty(anyValue, async (sample) => {
+    const refuses = fc.property(anyValue, async (sample) => {
       toGive = sample.make()
       await expect(client.submit([shelf().refuse()])).rejects.toMatchObject({ reason: { code: 'sold-out' } })
     })

@@ -13,7 +13,7 @@ import type { OpenBranch, Resource, ResourceFacts } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
 import { type Epoch, encodePacket, type Message, type ParticipantName } from '@verdict/protocol'
 import { initLmdbStore } from '@verdict/raft'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createConnection } from 'mysql2/promise'
 import pg from 'pg'
 import { mariaDbPrograms } from '../../../infra/servers/mysql.ts'
@@ -62,7 +62,7 @@ try {
     await recordReplica(manifest, consensus)
     await recordKilledReplica(manifest, consensus)
   }
-  recordMessages()
+  await recordMessages()
   await recordInventory()
   await recordJournal()
   await recordMysqlJournal()
@@ -123,9 +123,9 @@ async function emptyStore(name: string, manifest: Manifest, consensus: Consensus
   return path
 }
 
-function recordMessages(): void {
-  const packets = Object.entries(messages).map(([type, arbitrary], request) => {
-    const sampled = fc.sample(arbitrary, { numRuns: samples, seed: 1 }) as Message[]
+async function recordMessages(): Promise<void> {
+  const sampling = Object.entries(messages).map(async ([type, arbitrary], request) => {
+    const sampled = (await fc.sample(arbitrary, { numRuns: samples, seed: 1 })) as Message[]
     const packed = sampled.map((sample) => ({ sample, bytes: encodePacket({ request, message: sample }) }))
     const coverage = new SchemaCoverage(messageSchema)
     const distinct = packed
@@ -133,6 +133,7 @@ function recordMessages(): void {
       .filter(({ sample }) => coverage.add(sample))
     return [type, distinct.map(({ bytes }) => hexOf(bytes))] as const
   })
+  const packets = await Promise.all(sampling)
   const raft = Object.entries(raftMessages).map(([kind, message]) => [
     kind,
     hexOf(encodeMessage(message, { own: 3, seen: 2 })),

@@ -11,7 +11,7 @@ import { newProject, packVerdict } from '../../processes/install/new-project.ts'
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 }) // each installs many packages
 
 const nodePackage = `node-${process.platform === 'darwin' ? 'bin-darwin' : process.platform}-${process.arch}`
-const [oldestNode = ''] = /[\d.]+/.exec(manifest.engines.node) ?? []
+const oldestNode = `${manifest.engines.node.replace('>=', '')}.0`
 
 const oldest = ['axios@1.6.0', 'express@4.18.0', 'fastify@4.10.0']
 const newest = ['axios@1', 'express@5', 'fastify@5']
@@ -47,8 +47,7 @@ describe.each([
 ])('with %s and %j', (undici, others) => {
   beforeAll(() => install(undici, ...others).then(() => undefined))
 
-  // undici 8 needs Node 22.19.
-  const nodes = undici.startsWith('undici@8') ? ['current'] : ['current', 'oldest']
+  const nodes = ['current', 'oldest']
   const orders = ['undici-first', 'fetch-first']
 
   test.each(nodes.flatMap((node) => orders.map((order) => [node, order])))(

@@ -6,7 +6,7 @@ import { statusOfNewReplica } from '../../processes/install/start-replica.ts'
 
 /** The package with the Node binary for this machine, in the oldest version that `verdict` supports. */
 const nodePackage = `node-${process.platform === 'darwin' ? 'bin-darwin' : process.platform}-${process.arch}`
-const [oldestNode = ''] = /[\d.]+/.exec(manifest.engines.node) ?? []
+const oldestNode = `${manifest.engines.node.replace('>=', '')}.0`
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 }) // each installs hundreds of packages
 
@@ -42,7 +42,7 @@ describe('in a project with the oldest Node, and with TypeScript 5', () => {
   beforeAll(async () => {
     user = newProject()
     // undici 8 needs a newer Node.
-    const tools = ['zod', 'pg', 'undici@7', '@types/node@24', 'typescript@5.9', `${nodePackage}@${oldestNode}`]
+    const tools = ['zod', 'pg', 'undici@7', '@types/node@26', 'typescript@5.9', `${nodePackage}@${oldestNode}`]
     await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, ...tools)
   })
 

@@ -38,7 +38,7 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
     const packages = [
       ...['common', 'core', 'platform-express', 'microservices', 'typeorm'].map((name) => `@nestjs/${name}@${nest}`),
       ...['graphql', 'apollo'].map((name) => `@nestjs/${name}@${graphQl}`),
-      ...['graphql@16', 'reflect-metadata', 'rxjs', 'pg', '@types/pg', '@types/node@24', 'typescript@5.9', ...others],
+      ...['graphql@16', 'reflect-metadata', 'rxjs', 'pg', '@types/pg', '@types/node@26', 'typescript@5.9', ...others],
     ]
     await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, ...packages)
     writePrograms(user.path('guide'))

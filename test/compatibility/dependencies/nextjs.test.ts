@@ -60,7 +60,7 @@ beforeAll(async () => {
     'react-dom@19',
     'pg',
     'typescript@5.9',
-    '@types/node@24',
+    '@types/node@26',
     '@types/react@19',
     '@types/pg',
   ]

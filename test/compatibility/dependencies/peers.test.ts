@@ -60,7 +60,7 @@ const supported = {
 }
 
 describe.each(Object.entries(supported))('beside peers %s', (_, packages) => {
-  const user = projectWith([...packages, '@types/node@24'])
+  const user = projectWith([...packages, '@types/node@26'])
 
   test('the entries for databases and NestJS load', async () => {
     expect(await user().run('node', '-e', loadEntries)).toBe('loaded\n')

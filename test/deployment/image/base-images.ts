@@ -6,7 +6,7 @@ import { deployed } from '../files/files.ts'
 import type { Buildah } from './buildah.ts'
 
 /** If the Dockerfile moves to another Node or Debian, its build fails until these follow. */
-const node = { image: 'node:24-bookworm-slim', version: '24.16', debian: 'bookworm' }
+const node = { image: 'node:26-bookworm-slim', version: '26.10', debian: 'bookworm' }
 
 /** The version of nats-server in the Dockerfile. */
 export const natsVersion: string = /^COPY --from=nats:([\d.]+)-alpine /m.exec(deployed('Dockerfile'))?.[1] ?? 'none'

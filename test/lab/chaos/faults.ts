@@ -259,7 +259,7 @@ function resentBy(system: System, host: HostName): number {
 
 /** The leader, as soon as there is one. */
 async function leaders(system: System): Promise<readonly Supervised[]> {
-  for (const endsAtMs = Date.now() + leaderPatienceMs; Date.now() < endsAtMs; ) {
+  for (const endsAtMs = Date.now() + leaderPatienceMs; Date.now() < endsAtMs;) {
     const leader = await system.leader()
     if (leader !== undefined) return [leader.program]
     await wait(leaderPollMs)

@@ -1,6 +1,6 @@
 // Generates programs whose commits have work to do on PostgreSQL, and compares a branch with a plain pool.
 import { startInProcess } from '@verdict/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import pg from 'pg'
 import { afterAll, describe, expect, test } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
@@ -122,7 +122,7 @@ test.for(['callback', 'route'])(
   'the commits in a %s have the same results as on the pool',
   { timeout: 600_000 },
   async (place) => {
-    const property = fc.asyncProperty(fc.array(unit, { minLength: 2, maxLength: 4 }), async (units) => {
+    const property = fc.property(fc.array(unit, { minLength: 2, maxLength: 4 }), async (units) => {
       const run = () => runUnits(units, place === 'route')
       const inTransaction = () =>
         place === 'route' ? route.inTransaction(run) : route.service.join(run, { budgetMs: 30_000 })

@@ -5,12 +5,7 @@ import { json } from 'node:stream/consumers'
 
 /** How a telemetry collector responds to its clients. */
 export type Manner =
-  | 'refuses connections'
-  | 'never answers'
-  | 'answers late'
-  | 'answers 500'
-  | 'answers garbage'
-  | 'works'
+  'refuses connections' | 'never answers' | 'answers late' | 'answers 500' | 'answers garbage' | 'works'
 
 const lateMs = 4_000 // longer than any order may take, or any service that stops
 

@@ -11,7 +11,7 @@ export function messagesIn(frame: Uint8Array): Uint8Array[] {
   if (view.getUint8(0) !== version || view.getUint8(1) > 1)
     throw new Error('neither the version nor the flags are known')
   const messages: Uint8Array[] = []
-  for (let offset = frameHeaderBytes; offset < frame.length; ) {
+  for (let offset = frameHeaderBytes; offset < frame.length;) {
     const end = offset + lengthBytes + view.getUint32(offset)
     if (end > frame.length) throw new Error('a message ends behind its frame')
     messages.push(frame.subarray(offset + lengthBytes, end))

@@ -68,7 +68,7 @@ async function photographTraces(browser: Browser): Promise<void> {
 
 /** Waits until the trace stops growing, because no service marks its last span. */
 async function waitForStableTrace(look: () => Promise<Trace | undefined>): Promise<Trace> {
-  for (let count = 0; ; ) {
+  for (let count = 0; ;) {
     const { spans, ...trace } = await until(look)
     if (spans.length === count) return { spans, ...trace }
     count = spans.length

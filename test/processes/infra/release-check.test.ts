@@ -293,23 +293,20 @@ test("the candidate's check runs the examples and the manual of the previous rel
   expect(argsOf(candidate, 'previous')).toEqual(['names', 'types', 'examples', 'recipes'])
 })
 
-test.each(['22', '24', 'latest'])("the README's commands and the patches run on Node %s", (line) => {
+test.each(['26', 'latest'])("the README's commands and the patches run on Node %s", (line) => {
   const readme = named(line === 'latest' ? candidate : long, `readme-${line}`)
   expect(commandsOf(readme, '')).toMatchObject([
     { args: ['test/processes/install/readme-commands.slow.test.ts'], env: { NODE_LINE: line } },
   ])
-  expect(commandsOf(line === '24' ? long : candidate, `node-${line}`)[0]).toMatchObject({
+  expect(commandsOf(line === '26' ? long : candidate, `node-${line}`)[0]).toMatchObject({
     script: 'test:node',
     args: [line, expect.any(String)],
   })
 })
 
-test.each(['readme-22', 'readme-24', 'readme-latest', 'npm'])(
-  'the part %s fails if it cannot simulate a new machine',
-  (part) => {
-    expect(named(both, part)).toMatchObject([{ maySkip: false }])
-  },
-)
+test.each(['readme-26', 'readme-latest', 'npm'])('the part %s fails if it cannot simulate a new machine', (part) => {
+  expect(named(both, part)).toMatchObject([{ maySkip: false }])
+})
 
 test.each(['ci', 'release'])('the workflow %s requires all servers before it runs the tests', (name) => {
   expect(readFileSync(`.github/workflows/${name}.yml`, 'utf8')).toMatch(/requirements\.ts servers\n.*\.ci\/run/s)

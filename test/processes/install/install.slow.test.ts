@@ -161,9 +161,9 @@ test('`verdict console` has its page, though NATS does not answer', async () => 
 test.each(['verdict', 'verdict/client', 'verdict/participant'])(
   '%s reports the required Node version',
   async (entry) => {
-    const asOldNode = ['--import', 'data:text/javascript,delete Promise.withResolvers']
+    const asOldNode = ['--import', 'data:text/javascript,delete Map.prototype.getOrInsert']
     const loaded = user.run('node', ...asOldNode, '-e', `require('${entry}')`)
-    await expect(loaded).rejects.toThrow(`This is Node ${process.versions.node}, and Node >=22.13 is needed.`)
+    await expect(loaded).rejects.toThrow(`This is Node ${process.versions.node}, and Node >=26 is needed.`)
   },
 )
 
@@ -188,6 +188,7 @@ test('with the tools of a usual project, programs run, types are right, and test
     const settings = ['--module', `${module}`, '--moduleResolution', `${resolution}`, '--target', 'es2022']
     await tsc(
       '--noEmit',
+      '--declaration',
       '--strict',
       '--types',
       'node',

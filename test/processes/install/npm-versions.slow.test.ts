@@ -6,7 +6,6 @@ import { canHideServers, type Machine, newMachine } from './new-machine.ts'
 import { newProject } from './new-project.ts'
 
 describe.runIf(canHideServers).each([
-  ['10', ''],
   ['11', ''],
   ['latest', '--allow-git=root'],
 ])('with npm %s', (version, gitFlags) => {

@@ -6,7 +6,7 @@ import { mysql } from '@verdict/mysql'
 import { defineParticipant } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createPool } from 'mysql2'
 import pLimit from 'p-limit-3'
 import PQueue from 'p-queue-8'
@@ -183,7 +183,7 @@ describe.each(available)('a method above a pool of %s', (driver, create) => {
     const subject = create()
     wrap(subject.pool, 'query', wrapper)
     const { send, inTransaction } = await start(subject)
-    const kinds = fc.sample(fc.constantFrom('plain', 'commits', 'aborts'), { seed: 7, numRuns: 40 })
+    const kinds = await fc.sample(fc.constantFrom('plain', 'commits', 'aborts'), { seed: 7, numRuns: 40 })
     const expected: number[] = []
     const request = async (number: number): Promise<unknown> => {
       const kind = kinds[number]

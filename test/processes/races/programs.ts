@@ -20,9 +20,7 @@ export type Guard = (typeof rowGuards | typeof claimGuards | typeof hiddenGuards
 
 /** One statement. `open` and `unrelated-update` begin a branch before the guard, and do not affect the result. */
 export type Action =
-  | (Guard | 'check-version')
-  | ('open' | 'unrelated-update')
-  | ('sum-entries' | 'add-entry' | 'read-cell' | 'write-cell')
+  (Guard | 'check-version') | ('open' | 'unrelated-update') | ('sum-entries' | 'add-entry' | 'read-cell' | 'write-cell')
 
 export interface Call {
   readonly service: ServiceName

@@ -130,7 +130,7 @@ export class Group implements AsyncDisposable {
       return reply?.kind === 'done' ? (reply.value as number) : undefined
     })
     const ledger = new Map<string, number>()
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await this.until(`${id} has applied everything`, async () => {
         const reply = await this.#request(id, { kind: 'list', after, appliedIndex }, answerTimeoutMs)
         return reply?.kind === 'done' ? (reply.value as [string, number][]) : undefined

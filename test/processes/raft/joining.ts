@@ -58,7 +58,7 @@ async function join(group: Group, load: Load, url: string, options: JoiningOptio
   try {
     await group.join(newcomer, url)
     // The request is not awaited, because it takes long: the membership shows when it is done.
-    for (let voters: readonly ReplicaId[] = []; !voters.includes(newcomer); ) {
+    for (let voters: readonly ReplicaId[] = []; !voters.includes(newcomer);) {
       if (performance.now() - beganMs > options.withinMs)
         throw new Error(`It has not joined within ${options.withinMs} ms.`)
       await Promise.race([group.change('add', newcomer).catch(() => undefined), pause(5_000)])

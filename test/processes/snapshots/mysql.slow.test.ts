@@ -148,7 +148,7 @@ describe.each([
         for (const name of names) await tx.on<Bank>(name).add(name === 'north' ? -2 : 1)
       })
     await whileWriting(transfer, async () => {
-      for (const seen = new Set<number>(); seen.size < 4; ) {
+      for (const seen = new Set<number>(); seen.size < 4;) {
         const { value } = await verdict.snapshot(
           names,
           (s) => Promise.all(names.map((name) => s.on<Bank>(name).total(undefined))),
@@ -181,7 +181,7 @@ describe.each([
       for (const name of names) await verdict.transaction((tx) => tx.on<Bank>(name).add(1))
     }
     await whileWriting(writeInTurn, async () => {
-      for (const seen = new Set<number>(); seen.size < 4; ) {
+      for (const seen = new Set<number>(); seen.size < 4;) {
         const { value } = await verdict.snapshot(
           names,
           (s) => Promise.all([s.on<Bank>('cause').total(undefined), s.on<Bank>('effect').total(undefined)]),

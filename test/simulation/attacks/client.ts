@@ -99,13 +99,7 @@ function withId(options: Omit<TransferOptions, 'key' | 'amount'>): { readonly id
  * invalid.
  */
 export type RunResult =
-  | 'nothing yet'
-  | 'refused'
-  | 'committed'
-  | 'aborted'
-  | 'given up'
-  | 'in doubt'
-  | 'committed with hazards'
+  'nothing yet' | 'refused' | 'committed' | 'aborted' | 'given up' | 'in doubt' | 'committed with hazards'
 
 /** Work that a client has started, and its result. */
 export class Run<T> {

@@ -1,5 +1,5 @@
 import { SeededRandom } from '@verdict/runtime/simulated'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { SlotQueue } from '../../../packages/client/src/queue/core/slot-queue.ts'
 import { clientLimitsOf, extraSlots } from '../../../packages/participant/src/core/slots.ts'
@@ -46,7 +46,7 @@ function replay({ arrivals }: QueueModel, queue: Queue): QueueModel {
   return model.run()
 }
 
-test('no transaction is refused if the order of arrival would serve all within two thirds of their budgets', () => {
+test('no transaction is refused if the order of arrival would serve all within two thirds of their budgets', async () => {
   const check = (seed: number, capacity: number): void => {
     const limits = limitsOf(capacity)
     const { longestMs } = runRoutes(seed, capacity, orderOfArrival(limits), () => 1e9)
@@ -60,9 +60,9 @@ test('no transaction is refused if the order of arrival would serve all within t
   }
   const propertyOf = (...capacities: number[]) =>
     fc.property(fc.noBias(fc.nat()), fc.constantFrom(...capacities), check)
-  fc.assert(propertyOf(8, 16, 64), { numRuns: 76, endOnFailure: true })
+  await fc.assert(propertyOf(8, 16, 64), { numRuns: 76, endOnFailure: true })
   // With fewer slots the rule has rare exceptions, so only fixed examples are required to pass.
-  fc.assert(propertyOf(1, 2, 4), {
+  await fc.assert(propertyOf(1, 2, 4), {
     seed: 1,
     numRuns: 76,
     examples: [
@@ -114,7 +114,7 @@ test('a route passes a long batch, although a few of its transactions could wait
   expect(model.run().failures).toBe(0)
 })
 
-test('patient work does not delay work that is in a hurry, and both finish', () => {
+test('patient work does not delay work that is in a hurry, and both finish', async () => {
   const property = fc.property(fc.noBias(fc.nat()), fc.constantFrom(8, 16, 64), (seed, capacity) => {
     const random = new SeededRandom(seed)
     const model = new QueueModel(new SlotQueue(limitsOf(capacity)))
@@ -129,5 +129,5 @@ test('patient work does not delay work that is in a hurry, and both finish', () 
     // An order waits for imports that are running, but not for those that are queued.
     expect(model.longestMs.get('orders')).toBeLessThanOrEqual(importMs + 2 * orderMs)
   })
-  fc.assert(property, { numRuns: 60, endOnFailure: true })
+  await fc.assert(property, { numRuns: 60, endOnFailure: true })
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Entry, SlotQueue } from '../../../packages/client/src/queue/core/slot-queue.ts'
 
@@ -10,7 +10,7 @@ function fill(queue: SlotQueue<Entry>, length: number): Entry[] {
   return entries
 }
 
-test('the queue keeps its limits, leaves no slot unused, and loses no entry', () => {
+test('the queue keeps its limits, leaves no slot unused, and loses no entry', async () => {
   const action = fc.constantFrom('a', 'a', 'a', 'a', 'b', 'c', 'abandon', 'success', 'too-slow', 'unused' as const)
   const property = fc.property(fc.array(fc.tuple(action, fc.nat()), { minLength: 60, maxLength: 120 }), (steps) => {
     const queue = new SlotQueue({ slots: 4, spareSlots: 2 })
@@ -38,7 +38,7 @@ test('the queue keeps its limits, leaves no slot unused, and loses no entry', ()
     for (const one of holders) leave(one, 'success')
     expect([present.size, queue.isUnused]).toEqual([0, true])
   })
-  fc.assert(property)
+  await fc.assert(property)
 })
 
 test.for([

@@ -13,8 +13,7 @@ export class SubscriptionTree<Listener> {
   add(filter: string, listener: Listener): void {
     let node = this.#root
     for (const token of filter.split('.')) {
-      const next = node.next.get(token) ?? createNode()
-      node.next.set(token, next)
+      const next = node.next.getOrInsertComputed(token, () => createNode())
       node = next
     }
     node.listeners.add(listener)

@@ -185,7 +185,7 @@ async function watch(context: CommandContext, name: string, options: GroupOption
   const key = typedKey('setting', name)
   await withGroup(context, options, async (client, group) => {
     let viewed: Viewed | undefined = await readKey(client, group, key)
-    for (let version = viewed.version; ; ) {
+    for (let version = viewed.version; ;) {
       if (viewed !== undefined) {
         version = viewed.version
         const isSet = viewed.occupants.length > 0

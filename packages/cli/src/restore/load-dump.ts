@@ -9,7 +9,6 @@ import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { CommandError } from '@verdict/admin'
 import { messageOf } from '@verdict/protocol/internal'
-import { CleanupStack } from '../snapshots/cleanup-stack.ts'
 import { type Dump, isEventTrigger } from './dump-file.ts'
 
 /** A transaction locks all that it creates, such as a table with its type, its TOAST table and an index. */
@@ -50,7 +49,7 @@ export async function loadDump(
   { env, version, locks, marker, loaded }: Destination,
   onTable: (name: string) => void,
 ): Promise<void> {
-  await using cleanup = new CleanupStack()
+  await using cleanup = new AsyncDisposableStack()
   const folder = await mkdtemp(join(tmpdir(), 'verdict-restore-'))
   cleanup.defer(() => rm(folder, { recursive: true, force: true }))
   const list = join(folder, 'contents')

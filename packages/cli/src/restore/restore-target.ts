@@ -5,7 +5,6 @@ import { cutText, type KnownStore } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
-import { type Cleanup, CleanupStack } from '../snapshots/cleanup-stack.ts'
 import { libpqEnvironment } from '../snapshots/libpq-environment.ts'
 import type { Dump, Locale } from './dump-file.ts'
 import { loadDump, runScript, tryStatements, withoutEventTriggers } from './load-dump.ts'
@@ -101,7 +100,7 @@ export class RestoreTarget {
 
   /** Changes nothing. @throws CommandError if the server is unreachable */
   async examine(): Promise<TargetState> {
-    await using cleanup = new CleanupStack()
+    await using cleanup = new AsyncDisposableStack()
     const client = await this.#connect(cleanup)
     const [facts] = (await client.query<Facts>(selectFacts, [this.database, this.#marker, this.#dump.roles])).rows
     if (facts === undefined) throw new Error('broken invariant: the facts of a server are one row')
@@ -153,7 +152,7 @@ export class RestoreTarget {
    * @throws CommandError
    */
   async fill({ content, facts }: TargetState, onTable: (name: string) => void): Promise<string | undefined> {
-    await using cleanup = new CleanupStack()
+    await using cleanup = new AsyncDisposableStack()
     const client = await this.#connect(cleanup)
     const name = client.escapeIdentifier(this.database)
     const reached = await libpqEnvironment(client, this.#url, cleanup)
@@ -180,7 +179,7 @@ export class RestoreTarget {
   /** What a service on the restored database reports to its group. */
   async asStore(): Promise<KnownStore> {
     const { identity } = await this.examine()
-    await using cleanup = new CleanupStack()
+    await using cleanup = new AsyncDisposableStack()
     const client = await this.#connect(cleanup)
     const { rows } = await client.query<{ note: string | null }>(
       `select obj_description(to_regclass('verdict.branch'), 'pg_class') as note`,
@@ -195,13 +194,13 @@ export class RestoreTarget {
 
   /** Removes the marker, once the state of the restore has this database. */
   async unmark(): Promise<void> {
-    await using cleanup = new CleanupStack()
+    await using cleanup = new AsyncDisposableStack()
     const drop = withoutEventTriggers(`drop schema if exists ${this.#marker}`)
     await (await this.#connect(cleanup)).query(`begin read write; ${drop}; commit`)
   }
 
   /** Connects to the database, or to `postgres` on its server if it does not exist yet. */
-  async #connect(cleanup: Cleanup, database?: string): Promise<Client> {
+  async #connect(cleanup: AsyncDisposableStack, database?: string): Promise<Client> {
     const { client, address } = await databaseClient(this.variable, 'verdict restore', database)
     try {
       await client.connect()

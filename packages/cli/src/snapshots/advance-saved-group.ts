@@ -7,7 +7,6 @@ import type { LogPosition } from '@verdict/protocol/internal'
 import { identifyLmdbStore, type LogStore, openLmdbStore } from '@verdict/raft'
 import { timers } from '@verdict/runtime'
 import { type SavedReplica, saveGroup, storeFolder, toIsoTime } from '../commands/backup.ts'
-import { type Cleanup, CleanupStack } from './cleanup-stack.ts'
 
 // A group that is saved before the snapshot lacks settings that belong to the dumps, and one that is saved after it has
 // commits and settings that the dumps lack. A store cannot be taken back, and copying it takes too long to hold commits
@@ -41,7 +40,7 @@ export async function advanceSavedGroup(
   position: LogPosition,
   signal: AbortSignal,
 ): Promise<string | null> {
-  await using stores = new CleanupStack()
+  await using stores = new AsyncDisposableStack()
   const saved = await openSaved(folder, stores)
   for (let copies = 1; ; copies += 1) {
     signal.throwIfAborted()
@@ -62,13 +61,13 @@ async function replayFromNewCopy(
   folder: string,
   position: LogPosition,
 ): Promise<ReplayResult> {
-  await using copy = new CleanupStack()
+  await using copy = new AsyncDisposableStack()
   await saveGroup(replica, folder)
   copy.defer(() => rm(folder, { recursive: true }))
   return await replayLog(saved, await openSaved(folder, copy), position)
 }
 
-async function openSaved(folder: string, stores: Cleanup): Promise<LogStore> {
+async function openSaved(folder: string, stores: AsyncDisposableStack): Promise<LogStore> {
   const path = join(folder, storeFolder)
   const identity = await identifyLmdbStore(path)
   if (identity === undefined) throw new Error('broken invariant: a saved group has a store')

@@ -16,7 +16,6 @@ import { messageOf } from '@verdict/protocol/internal'
 import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
-import type { Cleanup } from './cleanup-stack.ts'
 import { checkLibpqParameters, libpqEnvironment } from './libpq-environment.ts'
 
 /** Reads the server's facts, and turns off the timeouts that would end a session while it keeps a snapshot. */
@@ -64,7 +63,11 @@ export interface DumpSource {
  * @param sessions closes the connection
  * @throws CommandError
  */
-export async function openDumpSource(participant: string, variable: string, sessions: Cleanup): Promise<DumpSource> {
+export async function openDumpSource(
+  participant: string,
+  variable: string,
+  sessions: AsyncDisposableStack,
+): Promise<DumpSource> {
   const { client, address } = await databaseClient(variable, 'verdict backup')
   await client.connect().catch((error: unknown) => {
     throw new CommandError('failure', `${variable}: ${messageOf(unreached(error, address))}`)
@@ -134,7 +137,7 @@ export async function openDumpSource(participant: string, variable: string, sess
 
 /** Resolves once the file has content, or its writer has ended. */
 async function waitForOutput(file: FileHandle, ended: Promise<unknown>): Promise<void> {
-  for (let isDone = false; !isDone; )
+  for (let isDone = false; !isDone;)
     isDone =
       (await withTimeLimit(processClock, outputPollMs, () => ended.then(() => true))) || (await file.stat()).size > 0
 }

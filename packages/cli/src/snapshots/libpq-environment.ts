@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import tls from 'node:tls'
@@ -6,7 +6,6 @@ import { CommandError } from '@verdict/admin'
 import { parametersOf, tlsOfClient } from '@verdict/postgres/internal'
 import type { Client } from 'pg'
 import type { Tls } from '../findings/tls.ts'
-import type { Cleanup } from './cleanup-stack.ts'
 
 /** The variable of libpq for each parameter that is passed on as it is. */
 const variables: Readonly<Record<string, string>> = {
@@ -33,7 +32,11 @@ const modes: Readonly<Record<Exclude<Tls, 'none'>, string>> = {
  * machine could read an address in the arguments of `pg_dump`.
  * @param cleanup removes the file with the trusted certificates
  */
-export async function libpqEnvironment(client: Client, url: string, cleanup: Cleanup): Promise<NodeJS.ProcessEnv> {
+export async function libpqEnvironment(
+  client: Client,
+  url: string,
+  cleanup: AsyncDisposableStack,
+): Promise<NodeJS.ProcessEnv> {
   const { host, port, user, password, database } = client
   const { PGSERVICE: _service, PGHOSTADDR: _address, ...env } = process.env // these would override the address
   const parameters = parametersOf(url)
@@ -50,18 +53,12 @@ export async function libpqEnvironment(client: Client, url: string, cleanup: Cle
 }
 
 /** Writes the certificates that Node trusts to a file, because libpq trusts none by default. */
-async function writeTrustedCertificates(cleanup: Cleanup): Promise<string> {
+async function writeTrustedCertificates(cleanup: AsyncDisposableStack): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'verdict-certificates-'))
   cleanup.defer(() => rm(folder, { recursive: true, force: true }))
   const file = join(folder, 'trusted.pem')
-  await writeFile(file, (await trustedCertificates()).join('\n'))
+  await writeFile(file, tls.getCACertificates().join('\n'))
   return file
-}
-
-async function trustedCertificates(): Promise<readonly string[]> {
-  if (typeof tls.getCACertificates === 'function') return tls.getCACertificates() // since Node 22.15
-  const extra = process.env['NODE_EXTRA_CA_CERTS']
-  return [...tls.rootCertificates, extra ? await readFile(extra, 'utf8').catch(() => '') : '']
 }
 
 /**

@@ -84,8 +84,7 @@ export class TransactionQueue {
   /** Takes a slot of the target, or a position in its queue. */
   claim(target: Target, lane: string, endsAtMs: number, position?: 'first' | 'last'): SlotClaim {
     const queues = this.#queues[target.kind]
-    const queue = queues.get(target.name) ?? new SlotQueue(target.limits)
-    queues.set(target.name, queue)
+    const queue = queues.getOrInsertComputed(target.name, () => new SlotQueue(target.limits))
     queue.limits = target.limits
     const claim = { target, queue, lane, enteredAtMs: this.#clock.nowMs(), endsAtMs, onSlot: undefined }
     queue.enter(claim, position)

@@ -43,8 +43,7 @@ export async function chooseInstance(context: ClientContext, choice: Choice): Pr
   const { world, inbox, subjects, owner } = context
   const { clock, random } = world
   const { id, participant, endsAtMs, signal, costs, onResponderStatus } = choice
-  const offers = context.offers.get(participant) ?? newOffers()
-  context.offers.set(participant, offers)
+  const offers = context.offers.getOrInsertComputed(participant, () => newOffers())
   const subject = subjects.takenCall(participant, owner)
   const message = (): Call => offerRequest(context, id)
   const nowMs = clock.nowMs()

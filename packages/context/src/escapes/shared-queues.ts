@@ -27,7 +27,7 @@ const creators = new WeakMap<object, UnitOfWork>()
 const stepsOf = new WeakMap<UnitOfWork, Step[]>()
 /**
  * If Node stores the context in each promise, a promise that is resolved with the job's promise settles in the context
- * of its own creator. Node does so before version 24, and later with `--no-async-context-frame`.
+ * of its own creator. Node does so with `--no-async-context-frame`.
  */
 const adoptsInOwnContext = storesContextInResources()
 

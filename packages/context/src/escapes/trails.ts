@@ -43,8 +43,7 @@ export const tick = (): number => ++time
 export function recordTrail(resource: object): void {
   const unit = currentUnit()
   if (unit === undefined || !isRecent(unit)) return
-  const seen = units.get(unit) ?? { count: 0, openAtMs: 0 }
-  units.set(unit, seen)
+  const seen = units.getOrInsertComputed(unit, () => ({ count: 0, openAtMs: 0 }))
   if (unit.outcome === undefined) seen.openAtMs = nowMs()
   if (++seen.count <= maxTrails) trails.set(resource, currentTrail())
 }

@@ -31,8 +31,7 @@ export class InstanceRouter {
   noteContact(participant: ParticipantName, instance: InstanceId | undefined): void {
     this.#lastContactAtMs.set(participant, this.#context.clock.nowMs())
     if (instance === undefined) return
-    const instances = this.#instances.get(participant) ?? new Set()
-    this.#instances.set(participant, instances)
+    const instances = this.#instances.getOrInsertComputed(participant, () => new Set())
     instances.delete(instance)
     instances.add(instance)
     if (instances.size <= maxInstances) return

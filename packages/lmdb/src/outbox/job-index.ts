@@ -42,8 +42,10 @@ class SortedSets<Label> {
 
   add(label: Label, position: Position, key: CallKey): void {
     const name = this.#nameOf(label)
-    const set = this.#sets.get(name) ?? { label, calls: new OrderedMap<Position, CallKey>([], byPosition) }
-    this.#sets.set(name, set)
+    const set = this.#sets.getOrInsertComputed(name, () => ({
+      label,
+      calls: new OrderedMap<Position, CallKey>([], byPosition),
+    }))
     set.calls.setElement(position, key)
   }
 

@@ -12,8 +12,7 @@ const branches = new WeakMap<object, CallerBranch>()
 /** A pool and its promise wrapper, `pool.promise()`, share one `CallerBranch`. */
 function branchOf(object: object): CallerBranch {
   const key = isPool(object) ? corePoolOf(object) : object
-  const branch = branches.get(key) ?? new CallerBranch()
-  branches.set(key, branch)
+  const branch = branches.getOrInsertComputed(key, () => new CallerBranch())
   return branch
 }
 

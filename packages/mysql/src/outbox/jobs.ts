@@ -266,7 +266,7 @@ export async function changeCalls(
   change: (rows: SqlPart) => SqlPart,
 ): Promise<number> {
   let count = 0
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const rows = await connection.query<{ key: CallKey }>(
       `select call_key as \`key\` from verdict_call force index (primary)
         where participant = ? and call_key > ? and ${condition.text} order by call_key limit ${changedAtOnce}`,

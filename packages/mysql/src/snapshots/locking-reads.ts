@@ -90,7 +90,7 @@ const selectDefinitions = `
 export async function findLockingObjects(connection: Connection): Promise<LockingObjects> {
   const rows = await connection.query<{ name: string | Buffer; definition: string | Buffer | null }>(selectDefinitions)
   const objects = new Map<string, string>()
-  for (let known = -1; known < objects.size; ) {
+  for (let known = -1; known < objects.size;) {
     known = objects.size
     for (const row of rows) {
       const name = String(row.name)

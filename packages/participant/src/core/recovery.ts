@@ -242,8 +242,7 @@ function nextInquiries(
       timers.set(id, entry.inquireAtMs)
       continue
     }
-    const branches = byGroup.get(group) ?? []
-    byGroup.set(group, branches)
+    const branches = byGroup.getOrInsertComputed(group, () => [])
     branches.push(doubt)
     const pauseMs = backoffMs(limits.inquiryPauseMs, entry.inquiryCount, limits.maxInquiryPauseMs)
     // Between half and all of the pause, so that the instances of a participant do not inquire at the same moment.

@@ -59,7 +59,7 @@ export async function recoverBranches(
   const ports = { participant, instance, subjects: subjects(namespace), world, store: identity, resource }
   // This comes first, because the check of an instance makes a group record a store that it does not know.
   const commits: SweptRow[] = []
-  for (let commitsAfter: string | undefined = ''; commitsAfter !== undefined; ) {
+  for (let commitsAfter: string | undefined = ''; commitsAfter !== undefined;) {
     const reply: Recalled | undefined = await askAboutStore(ports, identity, options, { commitsAfter })
     if (!reply?.isRemembered)
       throw new ParticipantError(
@@ -88,7 +88,7 @@ export async function recoverBranches(
     for (const answer of inbound.message.answers) answers.set(answer.id, groupAnswerOf(answer))
   })
   try {
-    for (const endMs = world.clock.nowMs() + waitMs; waiting().length > 0 && world.clock.nowMs() < endMs; ) {
+    for (const endMs = world.clock.nowMs() + waitMs; waiting().length > 0 && world.clock.nowMs() < endMs;) {
       const held = waiting().map(({ id, digest, token }) => ({ id, digest, token }))
       while (held.length > 0) publisher.inquire({ group, branches: held.splice(0, maxIdsPerMessage) })
       await sleep(world.clock, roundMs)

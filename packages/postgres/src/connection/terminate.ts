@@ -38,7 +38,7 @@ export function terminable(connector: Connector<Connection>): Connector<Connecti
  */
 export async function terminate(lookupSession: Connection, victim: Connection): Promise<void> {
   const endMs = timers.nowMs() + terminateTimeoutMs
-  for (let exists = true; exists && timers.nowMs() < endMs; )
+  for (let exists = true; exists && timers.nowMs() < endMs;)
     exists = await signal(lookupSession, victim, `pg_terminate_backend(pid), pg_sleep(${pollSeconds})`)
 }
 

@@ -39,7 +39,7 @@ export class Copies {
     const copy = await store?.writeSnapshot?.()
     if (copy === undefined) return
     const values = new Map<string, Uint8Array>()
-    for (let after = '', isDone = false; !isDone; ) {
+    for (let after = '', isDone = false; !isDone;) {
       if (replica?.state.role.kind === 'stopped') return // the copy ends with its store
       const { values: next, done } = copy.read(after, bytesAtOnce)
       for (const [key, value] of next) values.set(key, value)

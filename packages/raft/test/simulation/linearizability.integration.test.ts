@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { byObject, linearize, type ObservedOperation } from '../../../testing/src/linearizability.ts'
 import { type Call, register, stateAfter, withoutUnseen } from './register.ts'
@@ -175,12 +175,12 @@ function hasOrder(operations: readonly Op[], state: string = register.initial): 
 }
 
 describe('for any history', () => {
-  test('the checker accepts all replies of an object that processes one call after the other', () => {
-    fc.assert(fc.property(observed, (operations) => isLinearizable(operations)))
+  test('the checker accepts all replies of an object that processes one call after the other', async () => {
+    await fc.assert(fc.property(observed, (operations) => isLinearizable(operations)))
   })
 
-  test('the order that it found fits the times, and is possible', () => {
-    fc.assert(
+  test('the order that it found fits the times, and is possible', async () => {
+    await fc.assert(
       fc.property(observed, (operations) => {
         const { order } = linearize(register, operations)
         let state: string | undefined = register.initial
@@ -193,16 +193,16 @@ describe('for any history', () => {
     )
   })
 
-  test('the checker agrees with the definition', () => {
-    fc.assert(
+  test('the checker agrees with the definition', async () => {
+    await fc.assert(
       fc.property(arbitrary, (operations) => isLinearizable(operations) === hasOrder(operations)),
       { numRuns: 1_000 },
     )
   })
 
-  test('operations without a reply that no client saw make no difference', () => {
+  test('operations without a reply that no client saw make no difference', async () => {
     const unlike = arbitrary.map((operations) => operations.map(withValue))
-    fc.assert(
+    await fc.assert(
       fc.property(unlike, (operations) => {
         const whole = isLinearizable(operations)
         expect(isLinearizable(withoutUnseen(operations))).toBe(whole)

@@ -33,7 +33,7 @@ export async function attemptUntil<T>(signal: AbortSignal, connect: () => Promis
   try {
     return await currentAttempt.run(sockets, connect)
   } finally {
-    // In Node 22, a storage that is enabled makes every promise of the process slower.
+    // With --no-async-context-frame, a storage that is enabled makes every promise of the process slower.
     if (--openAttempts === 0) currentAttempt.disable()
     unsubscribe(newSockets, onSocket)
     cancelled.removeEventListener('abort', closeSilentSockets)

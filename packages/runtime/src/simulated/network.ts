@@ -282,8 +282,7 @@ export class SimulatedNetwork {
   #orderedDelayMs(from: string, to: string): number {
     const delayMs = this.drawDelayMs()
     if (this.#random.chance(this.conditions.reorderProbability)) return delayMs
-    const arrivals = this.#lastArrivals.get(from) ?? new Map<string, number>()
-    this.#lastArrivals.set(from, arrivals)
+    const arrivals = this.#lastArrivals.getOrInsertComputed(from, () => new Map<string, number>())
     const { nowMs } = this.#timeline
     const arrivalMs = Math.max(arrivals.get(to) ?? 0, nowMs + delayMs)
     arrivals.set(to, arrivalMs)

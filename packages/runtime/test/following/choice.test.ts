@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { beaconSubject, natsNameOf, peerNameOf, readBeacon } from '../../src/following/core/beacon.ts'
 import {
@@ -201,7 +201,7 @@ test('queue subscriptions have extra weight for a while after the last change of
   expect(ticks(1, 0)).toEqual([{ kind: 'weigh', isWeighted: false }])
 })
 
-test('after any events, every other connection is closed exactly once when the process is at the leader', () => {
+test('after any events, every other connection is closed exactly once when the process is at the leader', async () => {
   const step = fc.record({
     kind: fc.constantFrom('tick', 'tick', 'opened', 'beacon', 'beacon', 'disconnected', 'stopping', 'reconnected'),
     link: fc.nat(),
@@ -209,7 +209,7 @@ test('after any events, every other connection is closed exactly once when the p
     term: fc.nat(3),
     server: fc.constantFrom(a, b, c, released),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
       const { send, beacon, ticks } = start(a)
       const open = new Set([0])

@@ -14,7 +14,7 @@ const pauseMs = 20
  */
 export async function waitForEarlierRun(list: () => Promise<readonly string[]>): Promise<void> {
   const endsAtMs = timers.nowMs() + fenceTimeoutMs
-  for (let left = await list(); left.length > 0; ) {
+  for (let left = await list(); left.length > 0;) {
     if (timers.nowMs() > endsAtMs)
       throw new ResourceRefusal({
         code: reasonCodes.lockTimeout,

@@ -31,8 +31,7 @@ const schemaChange = /^(?:create|alter|drop)\b/i
 /** Follows a connection's statements outside Verdict, and reports a transaction that writes below SERIALIZABLE. */
 export function watchLibraryTransaction(connection: object, statement: Statement, defaultLevel?: string): void {
   const { text, label, command, isWrite } = statement
-  const levels = connections.get(connection) ?? { isInTransaction: false }
-  connections.set(connection, levels)
+  const levels = connections.getOrInsertComputed(connection, () => ({ isInTransaction: false }))
   if (command === 'BEGIN' || command === 'START' || /^set\b/i.test(label)) {
     const level = namedLevel.exec(text)?.[1]?.toLowerCase()
     if (level !== undefined) levels[sessionScope.test(text) ? 'ofSession' : 'ofTransaction'] = level

@@ -13,8 +13,7 @@ const owners = new Map<string, Map<number, TransactionId>>()
  */
 export function ownersAt(place: string, address: string): Map<number, TransactionId> {
   const database = `${place} ${address}`
-  const found = owners.get(database) ?? new Map<number, TransactionId>()
-  owners.set(database, found)
+  const found = owners.getOrInsertComputed(database, () => new Map<number, TransactionId>())
   return found
 }
 

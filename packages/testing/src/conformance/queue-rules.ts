@@ -242,7 +242,8 @@ async function runConcurrently<Session extends object>(
       const [key, failing] = await store(fixture, resource, [{ operation: 'mail' }, { operation: 'fail' }])
       assert.ok(key && failing)
       await calls.look(dueOptions, limit)
-      const of = round % 2 === 0 && calls.claimNew ? await calls.claimNew(key, hourMs) : await claim(calls, dueOptions)
+      const of: CallTry | undefined =
+        round % 2 === 0 && calls.claimNew ? await calls.claimNew(key, hourMs) : await claim(calls, dueOptions)
       assert.ok(of?.key === key, 'the new call is claimed')
       running.push(await opened(calls, of))
       assert.equal(await calls.settle(first(failing), { state: 'waiting', pauseMs: hourMs, reason }), true)

@@ -88,8 +88,12 @@ export class PoolWatch implements Disposable {
   #ofCaller(): Statements | undefined {
     const work = surroundingWork()
     if (work === undefined || work.isLate) return undefined
-    const own = this.#transactions.get(work.id) ?? { unanswered: 0, atDriver: 0, mayHoldLocks: false, queuedPolls: 0 }
-    this.#transactions.set(work.id, own)
+    const own = this.#transactions.getOrInsertComputed(work.id, () => ({
+      unanswered: 0,
+      atDriver: 0,
+      mayHoldLocks: false,
+      queuedPolls: 0,
+    }))
     return own
   }
 }

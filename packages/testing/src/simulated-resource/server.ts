@@ -196,8 +196,7 @@ export class Server {
   }
 
   #gateOf(participant: ParticipantName): Gate {
-    const gate = this.#gates.get(participant) ?? new Gate()
-    this.#gates.set(participant, gate)
+    const gate = this.#gates.getOrInsertComputed(participant, () => new Gate())
     return gate
   }
 

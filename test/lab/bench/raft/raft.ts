@@ -125,7 +125,7 @@ async function startGroup(
 
 async function warmUp({ generator: load }: System, writes: number): Promise<void> {
   const turn = { inFlight: warmUpInFlight, warmUpMs: 0, measureMs: warmUpTurnMs }
-  for (let done = 0; done < writes; ) done += (await load.measure(turn)).committed
+  for (let done = 0; done < writes;) done += (await load.measure(turn)).committed
 }
 
 async function loadEtcd(etcd: Etcd): Promise<System> {

@@ -16,7 +16,7 @@ route the CPU time of a request, and the bytes of it that reach V8's old space.
 --routes chooses among empty, query, fetch, http (a call with node:http) and promises.
 --starts is the number of fresh starts of both services. Each is one sample for the confidence interval.
 --node runs the services with another Node.
---built uses the result of npm run build instead of the sources, which Node 22 cannot run.
+--built uses the result of npm run build instead of the sources.
 --json prints one JSON object a line instead.
 `
 

@@ -139,7 +139,7 @@ export class System {
 
   /** Lets at least so many transfers through, so that what is measured next runs warm. */
   async warmUp(transfers: number, load: Pick<Round, 'wait' | 'work' | 'snapshotEveryMs'> = {}): Promise<void> {
-    for (let done = 0; done < transfers; ) done += (await this.measure(warmUpInFlight, warmUpTurnMs, load)).transfers
+    for (let done = 0; done < transfers;) done += (await this.measure(warmUpInFlight, warmUpTurnMs, load)).transfers
   }
 
   /** Lets exactly so many transfers through. */
@@ -150,7 +150,7 @@ export class System {
   /** Commits this many transfers with the default `wait`, however long they take. By default, one is in flight. */
   async runExactly(transfers: number, load: Partial<Pick<Round, 'inFlight' | 'paceMs'>> = {}): Promise<void> {
     const round = { inFlight: 1, warmUpMs: 0, measureMs: Number.MAX_SAFE_INTEGER, wait: 'visible', ...load } as const
-    for (let left = transfers; left > 0; ) {
+    for (let left = transfers; left > 0;) {
       const { committed } = await this.#generator.measure({ ...round, transfers: left })
       if (committed === 0) throw new Error(`None of ${left} transfers committed.`)
       left -= committed

@@ -159,7 +159,7 @@ async function folderOfCopy(from: string, id: string): Promise<string | undefine
 
 /** Takes the exclusive lock for copying. Returns undefined if this process may not write to the folder. */
 async function takeLock(folder: string): Promise<Ownership | undefined> {
-  for (const beganMs = timers.nowMs(); ; ) {
+  for (const beganMs = timers.nowMs(); ;) {
     try {
       return new Ownership(join(folder, lockFile))
     } catch (cause) {

@@ -13,7 +13,7 @@ import { StoreError } from '../../core/log/errors.ts'
 import { damaged } from '../record.ts'
 
 /**
- * All options that decide whether a resolved promise means "on disk". With these, lmdb 3.5.9 writes a batch's pages,
+ * All options that decide whether a resolved promise means "on disk". With these, lmdb 3.5.12 writes a batch's pages,
  * calls fdatasync, writes the new root through a descriptor opened with O_DSYNC, and only then resolves the batch's
  * promise, after both device flushes. `noSync`, `noMetaSync`, `useWritemap` and `mapAsync` would each remove a flush.
  */

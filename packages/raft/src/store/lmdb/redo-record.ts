@@ -146,7 +146,7 @@ function recordAt(pages: Pages, start: number, salt: Buffer): Found | undefined 
 
 function putsIn(bytes: Buffer): readonly Put[] {
   const puts: Put[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const keyAt = at + lengthsBytes
     const valueAt = keyAt + bytes.readUInt16BE(at)
     const end = valueAt + bytes.readUInt32BE(at + 2)
