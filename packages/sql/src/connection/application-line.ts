@@ -10,7 +10,7 @@ const maxFrames = 40
 let checkout: Error | undefined
 
 /** The stack is formatted only when it is read, which takes most of the time. */
-function captureStack(): Error {
+export function captureStack(): Error {
   const { stackTraceLimit } = Error
   Reflect.set(Error, 'stackTraceLimit', maxFrames)
   const error = new Error('stack')
