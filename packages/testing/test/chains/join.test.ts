@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises'
 import { outside, type Transaction, type Verdict } from '@verdict/client'
 import { afterCommit, refuse } from '@verdict/participant'
 import { describe, expect, test, vi } from 'vitest'
@@ -165,6 +166,15 @@ describe('join', () => {
     await done.promise
     await reasonOf(client.transaction((tx) => outside(() => reserve(client)).then(() => tx.abort())))
     expect(await rows()).toEqual({ orders: 0, stock: 2, ledger: 2 })
+  })
+
+  test('idle waits for the deferred calls of a transaction that a deferred call has begun late', async () => {
+    const { client, rows } = await start(three)
+    const slowly = (work: () => unknown): Promise<unknown> => setTimeout(20).then(work)
+    const slowWrite = step((context) => slowly(() => write(context)))
+    const defer = () => outside(() => client.transaction((tx) => tx.after<Service>('ledger').run(slowWrite)))
+    await client.transaction((tx) => tx.after<Service>('orders').run(step(() => slowly(defer).then(() => undefined))))
+    expect(await rows()).toEqual({ orders: 0, stock: 0, ledger: 1 })
   })
 
   test('is refused in a deferred call, with a remedy that works', async () => {
