@@ -80,7 +80,8 @@ export default function load() {
   throw new Error('LMDB has no binary for ' + process.platform + ' on ' + process.arch + ': was it installed without optional dependencies?', { cause: errors[0] })
 }`
 
-const oldNode = `if (!('getOrInsert' in Map.prototype)) throw new Error(
+// Other runtimes claim some version of Node, and get their own message later.
+const oldNode = `if (parseInt(process.versions.node, 10) < ${manifest.engines.node.slice(2)} && !process.versions.bun && !process.versions.deno) throw new Error(
   'verdict: This is Node ' + process.versions.node + ', and Node ${manifest.engines.node} is needed.')`
 // By `require`, which the bundler of a user sees as well.
 const missing = (driver, entry) => `try { require('${driver}') } catch (cause) {

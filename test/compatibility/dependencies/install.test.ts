@@ -41,8 +41,7 @@ describe('in a project with the oldest Node, and with TypeScript 5', () => {
 
   beforeAll(async () => {
     user = newProject()
-    // undici 8 needs a newer Node.
-    const tools = ['zod', 'pg', 'undici@7', '@types/node@26', 'typescript@5.9', `${nodePackage}@${oldestNode}`]
+    const tools = ['zod', 'pg', 'undici', '@types/node@26', 'typescript@5.9', `${nodePackage}@${oldestNode}`]
     await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, ...tools)
   })
 

@@ -161,9 +161,12 @@ test('`verdict console` has its page, though NATS does not answer', async () => 
 test.each(['verdict', 'verdict/client', 'verdict/participant'])(
   '%s reports the required Node version',
   async (entry) => {
-    const asOldNode = ['--import', 'data:text/javascript,delete Map.prototype.getOrInsert']
+    const asOldNode = [
+      '--import',
+      "data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.16.0' })",
+    ]
     const loaded = user.run('node', ...asOldNode, '-e', `require('${entry}')`)
-    await expect(loaded).rejects.toThrow(`This is Node ${process.versions.node}, and Node >=26 is needed.`)
+    await expect(loaded).rejects.toThrow('This is Node 24.16.0, and Node >=26 is needed.')
   },
 )
 
