@@ -87,7 +87,9 @@ describe.skipIf(!canRunServers())('R38, R42: beside a branch in doubt while no l
     const released = Promise.withResolvers<'send'>()
     using _trap = shop.orders.proxy.before(/commit prepared/i, () => released.promise)
     await verdict.transaction((tx) => shop.order(tx, shop.nextId(), 2), { wait: 'decided' })
-    const booking = verdict.transaction(() => shop.book(shop.nextId(), 1)).finally(() => released.resolve('send'))
-    await expect(booking).rejects.toMatchObject({ reason: { code: 'lock-timeout', retryable: true } })
+    using _release = { [Symbol.dispose]: () => released.resolve('send') }
+    // The outage ends for the client with the reply to its open `hello`, which it resends only after a pause.
+    const book = () => verdict.transaction(() => shop.book(shop.nextId(), 1)).catch((error: unknown) => error)
+    await expect.poll(book).toMatchObject({ reason: { code: 'lock-timeout', retryable: true } })
   })
 })
