@@ -146,7 +146,7 @@ test('Datadog gets one trace for each order, and no other traces', async () => {
   await using end = new AsyncDisposableStack()
   const { bodies, logged, order } = await startShop(end, datadogSetup)
   const { decode } = createRequire(project.path('package.json'))('@msgpack/msgpack')
-  const hasTraces = (body: string): boolean => body !== '' && !body.startsWith('{') // other requests are JSON
+  const hasTraces = (body: string): boolean => body.startsWith('\xdd') // a MessagePack array, unlike JSON and metrics
   const spans = (): DatadogSpan[] =>
     bodies.filter(hasTraces).flatMap((body) => decode(Buffer.from(body, 'latin1'), { useBigInt64: true }).flat())
   await expectWholeTraces(order, () => spans().map((span) => ({ ...span, name: span.resource })))

@@ -26,9 +26,12 @@ const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 const orders = await startService({ name: 'orders', calls: { stock: url } })
 
 let arrival = Promise.withResolvers<string>()
+/** A scenario can stop several promises, whose warnings must not count for a later one that sets this text. */
+let awaitedText = ''
 if (mode === 'handler') process.on('unhandledRejection', () => arrival.resolve('handler'))
 process.on('warning', (warning) => {
-  if (Object(warning).code === 'VERDICT_LEFTOVER_STOPPED') arrival.resolve('warning')
+  const { code, detail = '' } = Object(warning)
+  if (code === 'VERDICT_LEFTOVER_STOPPED' && detail.includes(awaitedText)) arrival.resolve('warning')
 })
 
 const read = async () => await pool.query('select 1')
@@ -100,6 +103,7 @@ await report('a cached read of a failed route', (ended) => {
   return orders.transaction(post)
 })
 
+awaitedText = 'division by zero'
 await report('a held query that fails', () => {
   const responded = Promise.withResolvers<void>()
   route = async () => {
@@ -109,6 +113,7 @@ await report('a held query that fails', () => {
   return orders.transaction(() => post().then(() => responded.resolve()))
 })
 
+awaitedText = ''
 route = () => read().then(() => void read().catch(() => undefined))
 await report('an ignored abort', async () => void stock.transaction(route))
 process.exit(0)
