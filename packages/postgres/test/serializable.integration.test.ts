@@ -219,7 +219,8 @@ const faults: Record<string, (db: TestDatabase) => Promise<void>> = {
     const sleeping = db.sql('select pg_sleep(60)').catch(() => undefined)
     const find = () => db.sql<{ pid: number }>(`select pid from pg_stat_activity where wait_event = 'PgSleep'`)
     await until(async () => (await find()).length > 0)
-    for (const { pid } of await find()) process.kill(pid, 'SIGKILL')
+    // The server then ends all other backends itself.
+    for (const { pid } of (await find()).slice(0, 1)) process.kill(pid, 'SIGKILL')
     await sleeping
     await until(async () => (await db.sql('select from witness').catch(() => undefined))?.length === 0)
   },
