@@ -1,7 +1,4 @@
-/**
- * A map that drops its oldest entries beyond a limit. An entry that is set again is the newest. Add entries only with
- * `set`, because `getOrInsert` and `getOrInsertComputed` bypass the limit.
- */
+/** A map that drops its oldest entries beyond a limit. An entry that is set again is the newest. */
 export class BoundedMap<Key, Value> extends Map<Key, Value> {
   readonly #limit: number
   readonly #weigh: (value: Value) => number
@@ -30,6 +27,18 @@ export class BoundedMap<Key, Value> extends Map<Key, Value> {
       this.delete(this.#oldest.next().value as Key)
     }
     return this
+  }
+
+  override getOrInsert(key: Key, value: Value): Value {
+    return this.getOrInsertComputed(key, () => value)
+  }
+
+  /** The method of `Map` does not call `set`, so it would bypass the limit. */
+  override getOrInsertComputed(key: Key, compute: (key: Key) => Value): Value {
+    if (this.has(key)) return this.get(key) as Value
+    const value = compute(key)
+    this.set(key, value)
+    return value
   }
 
   override delete(key: Key): boolean {

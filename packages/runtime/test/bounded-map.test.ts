@@ -14,7 +14,7 @@ test('the oldest entries are dropped, and one that is written again counts as ne
 test('the map keeps the newest entries whose weights fit the limit, whatever was deleted or cleared in between', async () => {
   const limit = 10
   const action = fc.record({
-    kind: fc.constantFrom('set', 'set', 'set', 'set', 'delete', 'clear'),
+    kind: fc.constantFrom('set', 'set', 'set', 'set', 'getOrInsert', 'getOrInsertComputed', 'delete', 'clear'),
     key: fc.nat(8),
     weight: fc.nat(12),
   })
@@ -23,10 +23,17 @@ test('the map keeps the newest entries whose weights fit the limit, whatever was
       const map = new BoundedMap<number, number>(limit, (weight) => weight)
       let expected: (readonly [number, number])[] = []
       for (const { kind, key, weight } of actions) {
-        expected = kind === 'clear' ? [] : expected.filter(([other]) => other !== key)
+        const keepsEntry = kind === 'getOrInsert' || kind === 'getOrInsertComputed'
+        expected = kind === 'clear' ? [] : expected.filter(([other]) => keepsEntry || other !== key)
         if (kind === 'clear') map.clear()
         else if (kind === 'delete') map.delete(key)
-        else {
+        else if (keepsEntry) {
+          const present = expected.find(([other]) => other === key)
+          const value =
+            kind === 'getOrInsert' ? map.getOrInsert(key, weight) : map.getOrInsertComputed(key, () => weight)
+          expect(value).toBe(present?.[1] ?? weight)
+          if (present === undefined) expected.push([key, weight])
+        } else {
           map.set(key, weight)
           expected.push([key, weight])
         }
