@@ -24,7 +24,7 @@ app.post('/orders', async (request, response) => {
 
 const handleError: ErrorRequestHandler = (error, _request, response, next) => {
   if (!error.answer) return next(error)
-  console.error(error)
+  if (error.status !== 409) console.error(error) // 409 means sold out, which is no fault
   response.status(error.status).json(error.answer)
 }
 app.use(handleError)
