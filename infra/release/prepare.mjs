@@ -25,8 +25,8 @@ function run(command, args) {
 }
 
 if (!process.env.VERDICT_CLONE) {
-  if (!('getOrInsert' in Map.prototype)) {
-    const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  if (Number.parseInt(process.versions.node, 10) < Number(engines.node.slice('>='.length))) {
     console.error(`verdict: This is Node ${process.versions.node}, and Node ${engines.node} is needed.`)
     process.exit(1)
   }

@@ -6,7 +6,7 @@ const args = process.argv.slice(2)
 const overviewArguments: ReadonlySet<string | undefined> = new Set(['--help', '-h', 'help', '--version', '-V'])
 
 // Without top-level await: the program is packed as CommonJS, which has none.
-if (!('getOrInsert' in Map.prototype)) {
+if (Number.parseInt(process.versions.node, 10) < Number(neededNode.slice('>='.length))) {
   process.stderr.write(`verdict: Node ${neededNode} is required, but this is Node ${process.versions.node}.\n`)
   process.exitCode = 1
 }
