@@ -1,4 +1,4 @@
-import { type Mutant, test } from './mutant.ts'
+import { inFile, type Mutant, test } from './mutant.ts'
 
 function mutant(fault: string, code: string, replacement: string, title: string): Mutant {
   const caughtBy = [test('mysql/branches', `on MariaDB > waiting for commits (R38) > ${title}`)]
@@ -43,4 +43,11 @@ export const mysqlWaitMutants: readonly Mutant[] = [
     '',
     'the list takes one query for branches of this instance, and includes those of others',
   ),
+  {
+    fault: 'R38: the MySQL resource keeps a session that may no longer list prepared transactions',
+    package: 'mysql',
+    code: 'if (errorNumber(error) === errorNumbers.noPrivilege) connection.destroy()',
+    replacement: '',
+    caughtBy: [inFile('test/processes/libraries/mysql-libraries', 'has the login that Knex computes by then')],
+  },
 ]
