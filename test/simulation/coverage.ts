@@ -1,7 +1,7 @@
 import { decodeCommand } from '@verdict/coordinator/internal'
 import type { DecisionRecord, Message, Outcome, StatusReport, TransactionId } from '@verdict/protocol'
-import { decodeMessage } from '@verdict/raft/internal'
 import type { ArrivingMessage, DepartingMessage } from '@verdict/runtime/simulated'
+import { decodeMessage } from '../../packages/raft/test/decode-message.ts'
 import { type Bank, countedCall } from './bank.ts'
 import { BranchStates } from './branch-states.ts'
 import { statesInMessage, statesInParticipantEvent, statesInReplicaEvent } from './observed-states.ts'

@@ -1,5 +1,5 @@
 import { decodePacket, type Message } from '@verdict/protocol'
-import { decodeMessage } from '@verdict/raft/internal'
+import { decodeMessage } from '../../packages/raft/test/decode-message.ts'
 import { isBeacon } from './read-message.ts'
 
 /** Describes one message in a few words for the trace. Ids appear as the last four characters of their random part. */

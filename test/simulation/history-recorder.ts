@@ -1,6 +1,5 @@
 import { decodeCommand } from '@verdict/coordinator/internal'
 import type { Message, Outcome, TransactionId } from '@verdict/protocol'
-import { decodeMessage } from '@verdict/raft/internal'
 import type { TraceEntry } from '@verdict/runtime/simulated'
 import {
   type LaneKind,
@@ -10,6 +9,7 @@ import {
   type PictureEvent,
   type WorkEvent,
 } from '../../packages/cli/src/picture/picture.ts'
+import { decodeMessage } from '../../packages/raft/test/decode-message.ts'
 import { isRaftMessage, readMessage } from './read-message.ts'
 import type { System } from './system.ts'
 

@@ -1,4 +1,3 @@
-export { decodeMessage } from './core/leader/codec.ts'
 export { OverlaySpace } from './replica/overlay-space.ts'
 export { latestMembership } from './store/latest-membership.ts'
 export { inspectLmdbStore } from './store/lmdb/store.ts'

@@ -1,10 +1,11 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decodeMessage, encodeMessage, maxHeaderBytes } from '../src/core/leader/codec.ts'
+import { encodeMessage, maxHeaderBytes } from '../src/core/leader/codec.ts'
 import type { Append, Message } from '../src/core/leader/message.ts'
 import type { Entry, LogIndex, Term } from '../src/core/log/entry.ts'
 import { entryBytes } from '../src/core/log/entry.ts'
 import { MalformedMessageError } from '../src/core/log/errors.ts'
+import { decodeMessage } from './decode-message.ts'
 
 const term = fc.integer({ min: 1, max: 2 ** 40 }).map((value) => value as Term)
 const index = fc.nat(2 ** 40).map((value) => value as LogIndex)

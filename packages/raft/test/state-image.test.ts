@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { decodeMessage, encodeMessage } from '../src/core/leader/codec.ts'
+import { encodeMessage } from '../src/core/leader/codec.ts'
 import type { Effect } from '../src/core/leader/effect.ts'
 import type { Event } from '../src/core/leader/event.ts'
 import { lastIndexOf } from '../src/core/leader/log.ts'
@@ -9,6 +9,7 @@ import { createState, type RaftState } from '../src/core/leader/state.ts'
 import type { LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { checksumAfter, type SpaceValues } from '../src/core/log/state-image.ts'
 import { raft } from '../src/core/raft/step.ts'
+import { decodeMessage } from './decode-message.ts'
 import { entryAt } from './store-samples.ts'
 
 const term = 4 as Term

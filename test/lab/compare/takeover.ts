@@ -1,5 +1,5 @@
-import { decodeMessage } from '../../../packages/raft/src/core/leader/codec.ts'
 import type { ConsensusName } from '../../../packages/raft/src/core/log/entry.ts'
+import { decodeMessage } from '../../../packages/raft/test/decode-message.ts'
 import { Scene } from '../../../packages/raft/test/scene.ts'
 import { type ComparisonOptions, type Figures, forEach } from './comparison.ts'
 

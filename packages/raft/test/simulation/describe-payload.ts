@@ -1,5 +1,5 @@
-import { decodeMessage } from '../../src/core/leader/codec.ts'
 import type { Entry } from '../../src/core/log/entry.ts'
+import { decodeMessage } from '../decode-message.ts'
 
 /** A message in a readable form for traces: its kind, then its fields, entries as `index:term`. */
 export function describePayload(payload: Uint8Array): string {

@@ -1,7 +1,7 @@
 import type { DepartingMessage } from '@verdict/runtime/simulated'
-import { decodeMessage } from '../../src/core/leader/codec.ts'
 import type { RaftState } from '../../src/core/leader/state.ts'
 import { type Entry, originOf, type ReplicaId } from '../../src/core/log/entry.ts'
+import { decodeMessage } from '../decode-message.ts'
 import { check, Invariants } from './invariants.ts'
 
 /** The entry that a majority of disks has held under one number. */

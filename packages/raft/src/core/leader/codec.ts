@@ -129,14 +129,10 @@ function writeEntries(writer: ByteWriter, entries: readonly Entry[], write: type
 }
 
 /**
- * Decodes a message from an untrusted sender. The result keeps no reference to `payload`.
+ * Decodes a message from an untrusted sender, and the store ages that were sent with it. The result keeps no reference
+ * to `payload`.
  * @throws MalformedMessageError if the payload is not a message, or is of another version.
  */
-export function decodeMessage(payload: Uint8Array): Message {
-  return decodeEnvelope(payload).message
-}
-
-/** Like `decodeMessage`, but also returns the store ages that were sent with the message. */
 export function decodeEnvelope(payload: Uint8Array): { readonly message: Message; readonly starts: Ages } {
   const reader = new ByteReader(new Uint8Array(payload)) // copies; `slice` of a Buffer would return a view
   checkVersion(reader)
