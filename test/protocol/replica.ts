@@ -1,29 +1,4 @@
-import {
-  type Applied,
-  advanceCommit,
-  advanceDelivery,
-  answerHolder,
-  type Command,
-  type Commit,
-  type CommitEffect,
-  type CommitEvent,
-  type CommitTiming,
-  countsHazard,
-  type Delivery,
-  type DeliveryEvent,
-  type DeliveryTiming,
-  epochOf,
-  horizonOf,
-  lookUp,
-  mayReportToOwner,
-  newCommit,
-  newDelivery,
-  newestFormat,
-  replyFrom,
-  restsOnRecord,
-  trustedList,
-  unsettled,
-} from '@verdict/coordinator/internal'
+import { type Applied, type Command, epochOf, horizonOf, newestFormat, unsettled } from '@verdict/coordinator/internal'
 import {
   type Abort,
   type Ack,
@@ -46,6 +21,24 @@ import {
   reasonCodes,
   type TransactionId,
 } from '@verdict/protocol'
+import {
+  advanceCommit,
+  type Commit,
+  type CommitEffect,
+  type CommitEvent,
+  type CommitTiming,
+  newCommit,
+} from '../../packages/coordinator/src/core/commit.ts'
+import {
+  advanceDelivery,
+  type Delivery,
+  type DeliveryEvent,
+  type DeliveryTiming,
+  newDelivery,
+} from '../../packages/coordinator/src/core/delivery.ts'
+import { answerHolder, lookUp, restsOnRecord, trustedList } from '../../packages/coordinator/src/core/inquiry.ts'
+import { countsHazard } from '../../packages/coordinator/src/core/machine/decisions.ts'
+import { mayReportToOwner, replyFrom } from '../../packages/coordinator/src/core/waiter.ts'
 import { newSpace, over, recordIn, type Space } from './log.ts'
 import type { ModelMessage, ParticipantMail, Request } from './message.ts'
 import { budgetMs } from './names.ts'

@@ -1,20 +1,4 @@
 export {
-  advanceCommit,
-  type Commit,
-  type CommitEffect,
-  type CommitEvent,
-  type CommitTiming,
-  newCommit,
-} from './core/commit.ts'
-export {
-  advanceDelivery,
-  type Delivery,
-  type DeliveryEvent,
-  type DeliveryTiming,
-  newDelivery,
-} from './core/delivery.ts'
-export { answerHolder, lookUp, restsOnRecord, trustedList } from './core/inquiry.ts'
-export {
   type Command,
   commandCodec,
   commandFormats,
@@ -25,7 +9,6 @@ export {
 export { holdersOf } from './core/machine/coordination/claims.ts'
 export {
   type Applied,
-  countsHazard,
   currentVersion,
   decisions,
   type StateMachineVersion,
@@ -34,7 +17,5 @@ export { checkFormat, firstFormat, formatOf, newestFormat, raiseFormat } from '.
 export { restoreOwner } from './core/machine/participant-stores.ts'
 export { recordOf, unsettled } from './core/machine/records.ts'
 export { epochOf, horizonOf, restoreEpochOf } from './core/machine/retention.ts'
-export { mayReportToOwner, replyFrom } from './core/waiter.ts'
-export type { StoreMoves } from './restore.ts'
-export { restoreIn } from './restore.ts'
+export { restoreIn, type StoreMoves } from './restore.ts'
 export { type ReplayResult, replayLog } from './snapshots/replay-log.ts'
