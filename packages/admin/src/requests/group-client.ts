@@ -62,10 +62,6 @@ export interface GroupRequest<T extends Answer['type']> {
   readonly timeoutMs?: number | undefined
 }
 
-interface PendingRequest {
-  readonly onReply: (by: AnsweringReplica, message: Message) => void
-}
-
 /**
  * Sends the requests of a command, and repeats them until there is a reply. It has its own inbox,
  * because that of `@verdict/client` rejects the replies to operator commands, and prints warnings.
@@ -82,7 +78,7 @@ export class GroupClient {
   readonly sides: Pick<SideConnections, 'open'> | undefined
   readonly #inbox: string
   readonly #subscriptions = new Map<Bus, Subscription>()
-  readonly #waiting = new Map<number, PendingRequest>()
+  readonly #waiting = new Map<number, (by: AnsweringReplica, message: Message) => void>()
   readonly #decodeErrors = new DecodeErrors<AnsweringReplica>()
   #lastRequest = 0
 
@@ -118,6 +114,17 @@ export class GroupClient {
   ): Promise<GroupReply<T> | undefined> {
     const subject = this.subjects.operate(group, this.owner)
     return this.request({ subject, message, answer, from: (by) => by.group === group, ...options })
+  }
+
+  /** Sends a request that changes nothing to the leader of a group. Returns undefined if no leader has answered. */
+  sendQuery<T extends Answer['type']>(
+    group: GroupId,
+    message: Request,
+    answer: T,
+    timeoutMs?: number,
+  ): Promise<GroupReply<T> | undefined> {
+    const subject = this.subjects.look(group, this.owner)
+    return this.request({ subject, message, answer, from: (by) => by.group === group, timeoutMs })
   }
 
   /**
@@ -159,12 +166,10 @@ export class GroupClient {
       // was taken away.
       void bus.refusalOf?.([subject]).then((refusal) => refusal && reject(permissionError(refusal, this.owner)))
     })
-    this.#waiting.set(request, {
-      onReply: (by, reply) => {
-        if (!from(by)) return
-        if (reply.type === 'failure') reject(new CommandError('failure', `${by.replica} answered: ${reply.message}`))
-        else if (isOf(reply, answer) && isEnough({ by, message: reply })) resolve({ by, message: reply })
-      },
+    this.#waiting.set(request, (by, reply) => {
+      if (!from(by)) return
+      if (reply.type === 'failure') reject(new CommandError('failure', `${by.replica} answered: ${reply.message}`))
+      else if (isOf(reply, answer) && isEnough({ by, message: reply })) resolve({ by, message: reply })
     })
     return promise.finally(() => {
       timer.cancel()
@@ -189,7 +194,7 @@ export class GroupClient {
     if (by?.kind !== 'replica') return
     try {
       const { request, message } = decodePacket(payload)
-      this.#waiting.get(request)?.onReply(by, message)
+      this.#waiting.get(request)?.(by, message)
     } catch (error) {
       if (!(error instanceof WireError)) throw error
       this.#decodeErrors.note(by, by.replica, error, this.world.clock.nowMs())

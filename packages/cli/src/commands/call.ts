@@ -292,15 +292,12 @@ async function sendOrder(
   key: CallKey,
   end: CallEnd | undefined,
   options: GroupOptions,
-): Promise<{ readonly shown?: ShownCall; readonly ended?: boolean }> {
+): Promise<{ readonly shown: ShownCall | undefined; readonly ended: boolean | undefined }> {
   const participant = participantName(typedName(typed))
   const { shown, ended } = await withGroup(context, options, (client, group) =>
     sendEndCall(client, group, { participant, key, ...(end && { end }) }),
   )
-  return {
-    ...(shown && { shown: decodePayload(shown, 'A deferred call') as ShownCall }),
-    ...(ended !== undefined && { ended }),
-  }
+  return { shown: shown && (decodePayload(shown, 'A deferred call') as ShownCall), ended }
 }
 
 function request(

@@ -18,6 +18,7 @@ import { escapeControlCharacters } from '../terminal/control-characters.ts'
 import { nameOf, toJson } from '../terminal/keys.ts'
 import { table } from '../terminal/table.ts'
 import { becauseOption, byOption, type GroupOptions, positiveInteger, revision, withGroupOptions } from './options.ts'
+import { showResolution } from './transaction.ts'
 
 interface ListOptions extends GroupOptions {
   readonly limit?: number
@@ -200,9 +201,7 @@ async function watch(context: CommandContext, name: string, options: GroupOption
 
 function show({ place: key, occupants: [set] }: Viewed): ShownSetting {
   const shown = { name: nameOf(key), value: toJson(set?.value), revision: set?.mark ?? 0 }
-  if (set?.changed === undefined) return shown
-  const { by, as, because, atMs } = set.changed
-  return { ...shown, changed: { by, as, because, at: new Date(atMs).toISOString() } }
+  return set?.changed === undefined ? shown : { ...shown, changed: showResolution(set.changed) }
 }
 
 /**

@@ -3,12 +3,11 @@ import { restoreOwner } from '@verdict/coordinator/internal'
 import {
   type GroupId,
   groupName,
-  type KnownStore,
   type Move,
+  type Moved,
   type ParticipantName,
   participantName,
   type RememberedStore,
-  type Resolution,
 } from '@verdict/protocol'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
@@ -157,13 +156,6 @@ async function back(context: CommandContext, name: string, options: BackOptions)
   })
 }
 
-interface RecordedStores {
-  readonly store: RememberedStore
-  /** Undefined if the group's format is too old to refuse them. */
-  readonly leftStores: readonly KnownStore[] | undefined
-  readonly lastMove: Resolution | undefined
-}
-
 /** What `verdict store moved` and `verdict store back` print with `--json`. */
 export interface ShownStore {
   readonly group: string
@@ -184,15 +176,15 @@ async function requestStore(
   group: GroupId,
   participant: ParticipantName,
   order?: Pick<Move, 'order' | 'back'>,
-): Promise<RecordedStores> {
+): Promise<Moved & { readonly store: RememberedStore }> {
   const reply = await client.sendOrder(group, { type: 'move', participant, ...order }, 'moved')
   if (reply === undefined) {
     const advice =
       'The command is safe to repeat. If there is still no reply, check with `verdict status` which replica leads.'
     throw noReplyError(client, group, order === undefined ? 'unavailable' : 'unknown', advice)
   }
-  const { store, leftStores, lastMove } = reply.message
-  if (store !== undefined) return { store, leftStores, lastMove }
+  const { store } = reply.message
+  if (store !== undefined) return { ...reply.message, store }
   throw new CommandError(
     'notFound',
     `${group} has no store recorded for ${participant}, so its instances may start on any store. Nothing was changed.`,

@@ -4,6 +4,7 @@ import { CommandError } from '@verdict/admin'
 import { groupIdOf, type Manifest, makeManifest, parseManifest } from '@verdict/coordinator'
 import { OwnedElsewhereError, Ownership, type Random } from '@verdict/runtime'
 import { initGroup } from '../commands/group-init.ts'
+import { count } from '../findings/finding.ts'
 
 /** The group that `verdict dev` is asked to run. */
 export interface WantedGroup {
@@ -77,7 +78,7 @@ export class DevFolder implements Disposable {
       ...(found.name === name ? [] : [`is named ${found.name}, not ${name}`]),
       ...(replicas === undefined || found.replicas.length === replicas
         ? []
-        : [`has ${count(found.replicas.length)}, not ${replicas}`]),
+        : [`has ${count(found.replicas.length, 'replica')}, not ${replicas}`]),
     ]
     if (differences.length === 0) return found
     throw new CommandError(
@@ -128,8 +129,4 @@ export class DevFolder implements Disposable {
       return undefined
     }
   }
-}
-
-function count(replicas: number): string {
-  return replicas === 1 ? '1 replica' : `${replicas} replicas`
 }

@@ -35,17 +35,7 @@ const right = 150
  * style nor a script.
  */
 export function drawSvg(drawn: Picture): Markup {
-  return draw(escapeControlCharacters(drawn))
-}
-
-/** Draws a picture as an SVG file, with its colours in it, for light and dark pages. */
-export function drawSvgFile(picture: Picture): string {
-  const { text } = drawSvg(picture)
-  const style = `<style>${fileColours}${pictureStyle}</style>`
-  return `${text.replace('<svg ', '<svg xmlns="http://www.w3.org/2000/svg" ').replace('>', `>${style}`)}\n`
-}
-
-function draw(picture: Picture): Markup {
+  const picture = escapeControlCharacters(drawn)
   const { lanes, events, scale } = picture
   const rows = rowsOf(picture)
   const placed = placeRows(rows, scale)
@@ -117,6 +107,13 @@ function draw(picture: Picture): Markup {
   )
   const locks = events.map((event) => event.kind === 'work' && event.what === 'locks' && drawLocks(event))
   return markup`<svg class="picture" viewBox="0 0 ${width} ${bottom + 6}" width="${width}" height="${bottom + 6}" role="img" aria-label="${picture.title}">${lanes.map(drawLane)}${locks}${pauses}${rows.map(drawRow)}</svg>`
+}
+
+/** Draws a picture as an SVG file, with its colours in it, for light and dark pages. */
+export function drawSvgFile(picture: Picture): string {
+  const { text } = drawSvg(picture)
+  const style = `<style>${fileColours}${pictureStyle}</style>`
+  return `${text.replace('<svg ', '<svg xmlns="http://www.w3.org/2000/svg" ').replace('>', `>${style}`)}\n`
 }
 
 function headingWidth({ name, title = name, uncertainMs = 0 }: Lane): number {

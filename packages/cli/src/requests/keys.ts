@@ -1,4 +1,4 @@
-import { type GroupClient, type GroupReply, noReplyError } from '@verdict/admin'
+import { type GroupClient, noReplyError } from '@verdict/admin'
 import {
   type GroupId,
   type Key,
@@ -23,7 +23,7 @@ export function typedKey(kind: KeyKind, name: string): Key {
  * @throws CommandError
  */
 export async function readKey(client: GroupClient, group: GroupId, key: Key): Promise<Viewed> {
-  const viewed = await requestFromGroup(client, group, { type: 'view', place: key }, 'viewed')
+  const viewed = await client.sendQuery(group, { type: 'view', place: key }, 'viewed')
   if (viewed !== undefined) return viewed.message
   throw noReplyError(client, group, 'unavailable', 'Try again.')
 }
@@ -36,8 +36,7 @@ export async function waitForChange(
   revision: Revision,
   withinMs: number,
 ): Promise<Viewed | undefined> {
-  return (await requestFromGroup(client, group, { type: 'view', place: key, known: revision }, 'viewed', withinMs))
-    ?.message
+  return (await client.sendQuery(group, { type: 'view', place: key, known: revision }, 'viewed', withinMs))?.message
 }
 
 /**
@@ -70,20 +69,9 @@ export async function listKeys(
   for (;;) {
     const after = keys.at(-1) ?? start
     const request = { type: 'survey', kind, ...(after !== undefined && { after }) } as const
-    const surveyed = await requestFromGroup(client, group, request, 'surveyed')
+    const surveyed = await client.sendQuery(group, request, 'surveyed')
     if (surveyed === undefined) throw noReplyError(client, group, 'unavailable', 'Try again.')
     keys.push(...surveyed.message.places)
     if (surveyed.message.places.length < maxPlacesPerAnswer || keys.length >= limit) return keys.slice(0, limit)
   }
-}
-
-function requestFromGroup<T extends 'viewed' | 'surveyed'>(
-  client: GroupClient,
-  group: GroupId,
-  message: Parameters<GroupClient['request']>[0]['message'],
-  answer: T,
-  timeoutMs?: number,
-): Promise<GroupReply<T> | undefined> {
-  const subject = client.subjects.look(group, client.owner)
-  return client.request<T>({ subject, message, answer, from: (by) => by.group === group, timeoutMs })
 }

@@ -15,12 +15,11 @@ import { searchFor } from '@verdict/protocol/internal'
  */
 export async function readRecord(client: GroupClient, id: TransactionId): Promise<Found> {
   const group = groupOf(id)
-  const response = await client.request({
-    subject: client.subjects.look(group, client.owner),
-    message: { type: 'look', ids: [id], ...searchFor(id, client.timeoutMs) },
-    answer: 'looked',
-    from: (by) => by.group === group,
-  })
+  const response = await client.sendQuery(
+    group,
+    { type: 'look', ids: [id], ...searchFor(id, client.timeoutMs) },
+    'looked',
+  )
   const found = response?.message.found.find((each) => each.id === id)
   if (found === undefined) throw noLeaderError(client, group)
   return found
@@ -35,12 +34,7 @@ export async function readNotes(
   id: TransactionId,
 ): Promise<{ readonly leader: string; readonly notes: TransactionNotes } | undefined> {
   const group = groupOf(id)
-  const response = await client.request({
-    subject: client.subjects.look(group, client.owner),
-    message: { type: 'look', ids: [id], notes: true },
-    answer: 'looked',
-    from: (by) => by.group === group,
-  })
+  const response = await client.sendQuery(group, { type: 'look', ids: [id], notes: true }, 'looked')
   if (response === undefined) throw noLeaderError(client, group)
   const { by, message } = response
   return message.notes && { leader: by.replica, notes: message.notes }

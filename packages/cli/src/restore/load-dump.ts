@@ -1,7 +1,7 @@
 // Loads a dump with `pg_restore` and `psql`. Nothing here depends on the language of their messages or the server's.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { devNull, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -49,10 +49,8 @@ export async function loadDump(
   { env, version, locks, marker, loaded }: Destination,
   onTable: (name: string) => void,
 ): Promise<void> {
-  await using cleanup = new AsyncDisposableStack()
-  const folder = await mkdtemp(join(tmpdir(), 'verdict-restore-'))
-  cleanup.defer(() => rm(folder, { recursive: true, force: true }))
-  const list = join(folder, 'contents')
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'verdict-restore-'))
+  const list = join(folder.path, 'contents')
   const markerAt = (count: number): string => (count === entries.length ? marker : `${marker}_${count}`)
   let start = loaded
   do {

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import tls from 'node:tls'
@@ -54,9 +54,8 @@ export async function libpqEnvironment(
 
 /** Writes the certificates that Node trusts to a file, because libpq trusts none by default. */
 async function writeTrustedCertificates(cleanup: AsyncDisposableStack): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'verdict-certificates-'))
-  cleanup.defer(() => rm(folder, { recursive: true, force: true }))
-  const file = join(folder, 'trusted.pem')
+  const folder = cleanup.use(await mkdtempDisposable(join(tmpdir(), 'verdict-certificates-')))
+  const file = join(folder.path, 'trusted.pem')
   await writeFile(file, tls.getCACertificates().join('\n'))
   return file
 }
