@@ -23,11 +23,6 @@ export function backupStateOf(backups: BackupReport | undefined): Omit<BackupSta
   return { state: ageMs === null ? 'pending' : 'ok', ageMs }
 }
 
-/** Describes the backups of one server, as in `last good backup 12 min ago`. */
-export function describeBackups(backups: BackupReport | undefined): string {
-  return describeBackupState(backupStateOf(backups))
-}
-
 /** Describes a state in the words of `verdict status`. */
 export function describeBackupState({ state, ageMs }: Omit<BackupStatus, 'server'>): string {
   if (state === 'off') return 'none, because --backups is not set'

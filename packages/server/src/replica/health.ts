@@ -4,7 +4,7 @@ import type { Coordinator } from '@verdict/coordinator'
 import type { StatusReport } from '@verdict/protocol'
 import { isBackupFailing, type ServerReport } from '@verdict/protocol/internal'
 import type { NatsBus } from '@verdict/runtime'
-import { describeBackups } from './backup-status.ts'
+import { backupStateOf, describeBackupState } from './backup-status.ts'
 
 /** A server that was heard within this time is running. */
 export const heardMs = 3_000
@@ -130,7 +130,7 @@ function readiness(state: ProcessState): Check[] {
 function backupCheck({ backups }: ServerReport): Check {
   const cause = backups?.failure === undefined ? '' : `: ${backups.failure.replaceAll(/\s+/g, ' ')}`
   const warns = backups !== undefined && isBackupFailing(backups)
-  return { name: 'backups', ok: true, warns, found: `${describeBackups(backups)}${cause}` }
+  return { name: 'backups', ok: true, warns, found: `${describeBackupState(backupStateOf(backups))}${cause}` }
 }
 
 /** Undefined if the replica's server hears all its peers, or if the replica runs without a server. */

@@ -2,7 +2,7 @@ import { type Namespace, parseGroupId } from '@verdict/protocol'
 import type { ServerLinks } from '@verdict/protocol/internal'
 import type { Subscription, World } from '@verdict/runtime'
 import { cardSubject, serviceSubjects } from './access/roles.ts'
-import { type Card, cardSchema } from './core/card.ts'
+import { type Card, cardSchema, readMessage } from './core/card.ts'
 
 /** A peer counts as heard for this long after its last card. */
 const heardMs = 3_000
@@ -45,7 +45,7 @@ export class PeerWatch {
     this.#startMs = world.clock.nowMs()
     this.#heardAtMs = new Map(own.peers.filter((name) => name !== own.name).map((name) => [name, this.#startMs]))
     world.bus.subscribe(cardSubject(namespace, groupName), ({ payload }) => {
-      const card = readCard(payload)
+      const card = readMessage(cardSchema, payload)
       if (card === undefined || card.process === own.process) return
       if (this.#heardAtMs.has(card.name)) this.#heardAtMs.set(card.name, world.clock.nowMs())
       if (!this.#heard.has(card.process)) this.lastNewcomerAtMs = world.clock.nowMs()
@@ -96,13 +96,5 @@ export class PeerWatch {
     } catch {
       // A check of permissions uses a subject that names no group.
     }
-  }
-}
-
-function readCard(payload: Uint8Array): Card | undefined {
-  try {
-    return cardSchema.parse(JSON.parse(Buffer.from(payload).toString()))
-  } catch {
-    return undefined
   }
 }

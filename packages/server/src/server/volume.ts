@@ -12,7 +12,7 @@ import { z } from 'zod'
 import { readRestoreEpoch } from '../replica/last-restore.ts'
 import { hasName } from '../replica/replica-id.ts'
 import { readManifest } from '../store/manifest.ts'
-import { installStore, type StoreLocation, storeLocation, withStagedStore } from '../store/store-location.ts'
+import { installStore, type StoreLocation, storeFile, storeLocation, withStagedStore } from '../store/store-location.ts'
 import { type Card, countsSchema } from './core/card.ts'
 import { refuseMisplacedRestore } from './unfinished-restore.ts'
 
@@ -23,8 +23,6 @@ const stateSchema = z.object({ version: z.literal(1), group: z.string().optional
 
 /** The count of the own replica is in the folder of its store, so that a copy of only that folder is found too. */
 const countFile = 'count'
-
-const storeFile = 'data.mdb'
 
 /** Whether a server has run on this folder. An empty folder may become the volume of a server too. */
 export function isServerVolume(folder: string): boolean {

@@ -25,7 +25,7 @@ export function storeLocation(folder: string, name: string): StoreLocation {
 }
 
 /** The only file of a closed store. */
-const storeFile = 'data.mdb'
+export const storeFile = 'data.mdb'
 
 export function hasStore({ dataFolder }: StoreLocation): boolean {
   return existsSync(join(dataFolder, storeFile))

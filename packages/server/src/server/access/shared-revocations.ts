@@ -5,6 +5,7 @@ import type { Namespace } from '@verdict/protocol'
 import { type Bus, connectNats, type Subscription } from '@verdict/runtime'
 import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import { z } from 'zod'
+import { readMessage } from '../core/card.ts'
 import { addressOf, type Peer } from '../peers.ts'
 import { cardSubject, serverOwner } from './roles.ts'
 import type { Secrets } from './secret.ts'
@@ -90,18 +91,10 @@ export class SharedRevocations {
   #listen(bus: Bus, onList?: (server: string) => void): Subscription {
     const { namespace, self, peers } = this.#cluster
     return bus.subscribe(subjectIn(namespace), ({ payload }) => {
-      const list = readList(payload)
+      const list = readMessage(listSchema, payload)
       if (list === undefined || list.server === self.name || !peers.some(({ name }) => name === list.server)) return
       this.#ofPeers.set(list.server, new Map(list.revoked))
       onList?.(list.server)
     })
-  }
-}
-
-function readList(payload: Uint8Array): z.infer<typeof listSchema> | undefined {
-  try {
-    return listSchema.parse(JSON.parse(Buffer.from(payload).toString()))
-  } catch {
-    return undefined
   }
 }

@@ -71,3 +71,12 @@ export function mergeCounts(me: Card, heard: readonly Card[]): Card['counts'] {
   for (const id of former.slice(0, Math.max(0, merged.size - maxCounts))) merged.delete(id)
   return Object.fromEntries(merged)
 }
+
+/** Reads a JSON message of another server. Returns undefined if it does not match the schema. */
+export function readMessage<T>(schema: z.ZodType<T>, payload: Uint8Array): T | undefined {
+  try {
+    return schema.parse(JSON.parse(Buffer.from(payload).toString()))
+  } catch {
+    return undefined
+  }
+}
