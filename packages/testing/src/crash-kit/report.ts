@@ -37,11 +37,10 @@ export class CrashReport {
   toString(): string {
     const wrong = this.lines.filter(({ fault }) => fault !== undefined).length
     const title = `${this.participant}.${this.operation}: ${this.lines.length} crash points, ${wrong} of them with a finding`
-    return [title, ...this.lines.map((line) => this.#show(line))].join('\n')
-  }
-
-  #show({ point, fault }: CrashLine): string {
-    return reportLine(point, fault, fault !== undefined && this.#accepted.has(fault.kind))
+    const lines = this.lines.map(({ point, fault }) =>
+      reportLine(point, fault, fault && this.#accepted.has(fault.kind)),
+    )
+    return [title, ...lines].join('\n')
   }
 }
 

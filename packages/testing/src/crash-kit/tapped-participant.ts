@@ -165,10 +165,11 @@ function tapOperation(operation: AnyOperation, probe: Probe): AnyOperation {
       const end = (failed: boolean, result: unknown): void => {
         run.end = { failed, result, pending: run.statements.filter(({ hasEnded }) => !hasEnded) }
       }
-      const tapped = tapSession(context, run, probe, withoutMonitor)
+      // The connections of the session do not count as the operation's own.
+      const tapped = tapSession(context, run, probe, (work) => running.exit(work))
       tapDelegatedCalls(run, probe)
       try {
-        const value = await monitorNetwork(run, () => operation.run(input, tapped))
+        const value = await running.run(run, () => operation.run(input, tapped))
         end(false, value)
         await probe.reach('returned')
         return value
@@ -201,16 +202,6 @@ const running = new AsyncLocalStorage<OperationRun>()
 subscribe('net.client.socket', () => running.getStore()?.network.add('a separate connection'))
 subscribe('http.client.request.start', recordRequest)
 subscribe('undici:request:create', recordRequest)
-
-/** Runs an operation, and records the connections and requests that it begins. */
-function monitorNetwork<T>(run: OperationRun, work: () => T): T {
-  return running.run(run, work)
-}
-
-/** Runs work of the session, whose connections do not count as the operation's own. */
-function withoutMonitor<T>(work: () => T): T {
-  return running.exit(work)
-}
 
 /** Records a request, unless it takes part in the transaction. */
 function recordRequest(message: unknown): void {

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type CallResult, decodePayload, type Payload, type Reason, reasonCodes } from '@verdict/protocol'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import { MemoryBus } from '../memory-bus.ts'
 import { defaultBudgetMs, type Example } from './example.ts'
 import type { OperationRun } from './operation-run.ts'
@@ -57,8 +58,7 @@ export class TestEnvironment implements AsyncDisposable {
   async begin(plan: Plan = {}): Promise<void> {
     await Promise.all(this.#processes.map((service) => service.stop()))
     this.#processes = []
-    const done = await within(patienceMs, async () => this.#test.reset())
-    if (!done) throw new Error(`The crash test's reset did not finish within ${patienceMs} ms.`)
+    await awaitPatiently("The crash test's reset", async () => this.#test.reset())
     await this.#start(plan)
   }
 
@@ -126,10 +126,9 @@ export class TestEnvironment implements AsyncDisposable {
 
   /** Waits until no branch is open any more. */
   async waitUntilIdle(): Promise<void> {
-    const isIdle = await within(patienceMs, async () => {
+    await awaitPatiently('A branch of the crash test', async () => {
       while (!this.service.isIdle) await sleep(pollMs)
     })
-    if (!isIdle) throw new Error(`A branch of the crash test did not finish within ${patienceMs} ms.`)
   }
 
   #waitsFor(): string | undefined {
@@ -156,14 +155,8 @@ export function wantedLock(called: CallOutcome): boolean {
   return called.kind === 'stuck' || (called.kind === 'refused' && called.reason.code === reasonCodes.lockTimeout)
 }
 
-async function within(ms: number, work: () => Promise<unknown>): Promise<boolean> {
-  const over = new AbortController()
-  const done = work().then(() => true)
-  done.catch(() => undefined) // avoids an unhandled rejection after the time-out
-  const late = sleep(ms, false, { signal: over.signal }).catch(() => false)
-  try {
-    return await Promise.race([done, late])
-  } finally {
-    over.abort()
-  }
+async function awaitPatiently(what: string, work: () => Promise<unknown>): Promise<void> {
+  await withTimeLimit(processClock, patienceMs, work, () => {
+    throw new Error(`${what} did not finish within ${patienceMs} ms.`)
+  })
 }

@@ -1,8 +1,7 @@
 // Reads that `rehearse` itself sends through the wrappers of a pool, outside of any transaction.
 import { randomUUID } from 'node:crypto'
 import { inspect } from 'node:util'
-import { timers } from '@verdict/runtime'
-import { processClock, sleep } from '@verdict/runtime/internal'
+import { processClock, sleep, withTimeLimit } from '@verdict/runtime/internal'
 import { interceptCheckouts, send } from './pool-methods.ts'
 
 /** A read of a transaction that can be repeated without any effect. */
@@ -82,8 +81,5 @@ function rowsOf(answer: unknown): string | undefined {
 }
 
 function inTime(answer: Promise<unknown>): Promise<unknown> {
-  return new Promise((resolve) => {
-    const timer = timers.setTimeout(() => resolve(undefined), probeMs)
-    void answer.then(resolve).finally(() => timers.clearTimeout(timer))
-  })
+  return withTimeLimit(processClock, probeMs, () => answer)
 }

@@ -88,13 +88,12 @@ export class PoolWatch implements Disposable {
   #ofCaller(): Statements | undefined {
     const work = surroundingWork()
     if (work === undefined || work.isLate) return undefined
-    const own = this.#transactions.getOrInsertComputed(work.id, () => ({
+    return this.#transactions.getOrInsertComputed(work.id, () => ({
       unanswered: 0,
       atDriver: 0,
       mayHoldLocks: false,
       queuedPolls: 0,
     }))
-    return own
   }
 }
 
