@@ -1,5 +1,4 @@
 import {
-  type BadValue,
   badValues,
   isConfigured,
   isDisabled,
@@ -24,7 +23,11 @@ export async function startTelemetryFrom(source: SdkSource, options: TelemetryOp
   const { env } = process
   if (isDisabled(env)) return off
   const bad = badValues(env)
-  report(bad, options.log)
+  for (const { variable, found, expected } of bad)
+    options.log.warn(
+      { variable, found, expected },
+      `${variable}=${found}: expected ${expected}; running without telemetry`,
+    )
   if (bad.length > 0) skipTelemetryWarning()
   if (bad.length > 0 || !isConfigured(env)) return off
   for (const { variable, found, expected } of unknownNames(env))
@@ -61,12 +64,6 @@ export async function startTelemetryFrom(source: SdkSource, options: TelemetryOp
 
 function hasCode(error: unknown, code: RegExp): error is Error {
   return error instanceof Error && 'code' in error && code.test(String(error.code))
-}
-
-function report(bad: readonly BadValue[], log: Log): void {
-  for (const { variable, found, expected } of bad) {
-    log.warn({ variable, found, expected }, `${variable}=${found}: expected ${expected}; running without telemetry`)
-  }
 }
 
 /** Returns whether the SDK has shut down in time, with or without an export. */

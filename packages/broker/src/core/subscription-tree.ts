@@ -12,10 +12,7 @@ export class SubscriptionTree<Listener> {
 
   add(filter: string, listener: Listener): void {
     let node = this.#root
-    for (const token of filter.split('.')) {
-      const next = node.next.getOrInsertComputed(token, () => createNode())
-      node = next
-    }
+    for (const token of filter.split('.')) node = node.next.getOrInsertComputed(token, () => createNode())
     node.listeners.add(listener)
   }
 

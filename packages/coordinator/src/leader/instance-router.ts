@@ -34,11 +34,8 @@ export class InstanceRouter {
     const instances = this.#instances.getOrInsertComputed(participant, () => new Set())
     instances.delete(instance)
     instances.add(instance)
-    if (instances.size <= maxInstances) return
-    for (const oldest of instances) {
-      instances.delete(oldest)
-      return
-    }
+    const [oldest] = instances
+    if (instances.size > maxInstances && oldest !== undefined) instances.delete(oldest)
   }
 
   /**

@@ -22,14 +22,13 @@ interface Result {
  */
 export class ReachProbe {
   readonly #results = new Map<string, Result>()
-  readonly #timer: ReturnType<typeof setInterval>
 
   /** @param isWanted whether to probe now */
   constructor(addresses: readonly string[], isWanted: () => boolean, signal: AbortSignal) {
-    this.#timer = setInterval(() => {
+    const timer = setInterval(() => {
       if (isWanted()) for (const address of addresses) void this.#probe(address, signal)
     }, probeIntervalMs).unref()
-    signal.addEventListener('abort', () => clearInterval(this.#timer))
+    signal.addEventListener('abort', () => clearInterval(timer))
   }
 
   get results(): Pick<Reach, 'reached' | 'unreachable'> {

@@ -102,3 +102,13 @@ export class ReceiveQueue {
     }
   }
 }
+
+/**
+ * Throws in a later turn, because a handler's error has to stop the process, not the connection's reader in the middle
+ * of a read.
+ */
+export function throwLater(error: unknown): void {
+  setImmediate(() => {
+    throw error
+  })
+}
