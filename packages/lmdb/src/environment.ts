@@ -8,6 +8,7 @@ import {
   systemClock,
   timers,
 } from '@verdict/runtime'
+import { sleep } from '@verdict/runtime/internal'
 import { open, type RootDatabase } from 'lmdb'
 import { LmdbBrokenError } from './errors.ts'
 import { mapBytes, msBetweenAttempts } from './limits.ts'
@@ -220,7 +221,7 @@ export class Environment {
       this.#broken = failure
       for (const { reject } of this.#waiting.splice(0)) reject(failure)
       if (!isReadable) await this.#reopen()
-      await Promise.race([this.#closing.promise, pause()])
+      await Promise.race([this.#closing.promise, sleep(systemClock, msBetweenAttempts)])
       if (this.#isClosing)
         throw new Error('The store was closed before the result of a write was known.', { cause: failure })
     }
@@ -297,10 +298,6 @@ function openRoot(path: string): Root {
     process.nextTick(() => root.committed.then(undefined, () => undefined))
   })
   return root
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => void systemClock.after(msBetweenAttempts, resolve))
 }
 
 function keyBytes(space: Space, key: string): Buffer {

@@ -228,17 +228,11 @@ export class LockTable<Owner extends LockOwner> {
   }
 
   #lockOf(key: string): Lock<Owner> {
-    const existing = this.#locks.get(key)
-    if (existing) return existing
-    const lock: Lock<Owner> = { holders: new Map(), waiters: [] }
-    this.#locks.set(key, lock)
-    return lock
+    return this.#locks.getOrInsertComputed(key, () => ({ holders: new Map(), waiters: [] }))
   }
 
   #note(owner: Owner, key: string): void {
-    const keys = this.#keysOf.get(owner)
-    if (keys) keys.add(key)
-    else this.#keysOf.set(owner, new Set([key]))
+    this.#keysOf.getOrInsertComputed(owner, () => new Set()).add(key)
   }
 }
 

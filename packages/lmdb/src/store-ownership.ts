@@ -64,13 +64,9 @@ function own(file: string, storePath: string): Ownership {
     return new Ownership(file)
   } catch (cause) {
     if (!(cause instanceof OwnedElsewhereError)) throw cause
-    throw inUse(storePath, cause.holder, cause)
+    throw new ResourceUnfitError(
+      `The LMDB store ${storePath} is in use by ${cause.holder}. Only one process can open a store. Stop that process first, or give this service a separate path. A service that runs as several processes needs a database server as its resource.`,
+      { cause },
+    )
   }
-}
-
-function inUse(storePath: string, holder: string, cause?: unknown): ResourceUnfitError {
-  return new ResourceUnfitError(
-    `The LMDB store ${storePath} is in use by ${holder}. Only one process can open a store. Stop that process first, or give this service a separate path. A service that runs as several processes needs a database server as its resource.`,
-    { cause },
-  )
 }

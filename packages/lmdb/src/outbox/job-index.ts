@@ -91,10 +91,6 @@ export class CallIndex implements Iterable<readonly [CallKey, CallStatus]> {
     for (const [key, { status }] of this.#calls) yield [key, status]
   }
 
-  has(key: CallKey): boolean {
-    return this.#calls.has(key)
-  }
-
   get(key: CallKey): CallStatus | undefined {
     return this.#calls.get(key)?.status
   }

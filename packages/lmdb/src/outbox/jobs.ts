@@ -66,7 +66,7 @@ export class DeferredCalls {
   added(calls: readonly NewCall[] | undefined, origin: CallOrigin): readonly Change[] {
     const nowMs = this.#wallMs()
     return (calls ?? [])
-      .filter(({ key }) => !this.#index.has(key))
+      .filter(({ key }) => this.#index.get(key) === undefined)
       .map((call) => ({ space: 'call', key: call.key, value: encode(newRow(call, origin, nowMs)) }))
   }
 
