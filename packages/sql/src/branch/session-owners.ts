@@ -12,9 +12,7 @@ const owners = new Map<string, Map<number, TransactionId>>()
  * @param address distinguishes a server from its clones, which have the same identity and use the same session ids
  */
 export function ownersAt(place: string, address: string): Map<number, TransactionId> {
-  const database = `${place} ${address}`
-  const found = owners.getOrInsertComputed(database, () => new Map<number, TransactionId>())
-  return found
+  return owners.getOrInsertComputed(`${place} ${address}`, () => new Map())
 }
 
 /** The server's description of a session. A field is null if the role may not see it. */

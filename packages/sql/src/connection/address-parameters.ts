@@ -4,7 +4,7 @@ import { ResourceUnfitError } from '@verdict/participant'
 import { warnOnce } from '@verdict/protocol/internal'
 
 /** What becomes of a parameter on the connections that Verdict opens. */
-export type ParameterFate =
+type ParameterFate =
   /** It has the effect that it has in the user's library. */
   | 'honoured'
   /** It has no effect on what a connection does, like the size of a pool. */

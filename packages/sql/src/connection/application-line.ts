@@ -1,7 +1,7 @@
 import { basename } from 'node:path'
 import { surroundingWork } from '@verdict/participant/internal'
 
-type Callback = (this: unknown, ...args: readonly unknown[]) => unknown
+export type Callback = (this: unknown, ...args: readonly unknown[]) => unknown
 
 /** Enough to get past Verdict, a driver and an ORM. */
 const maxFrames = 40

@@ -1,8 +1,6 @@
 import { AsyncResource } from 'node:async_hooks'
 import { loadedModules } from '../libraries/loaded-modules.ts'
-import { keepingStack } from './application-line.ts'
-
-type Callback = (this: unknown, ...args: readonly unknown[]) => unknown
+import { type Callback, keepingStack } from './application-line.ts'
 
 interface DriverClass {
   readonly prototype?: object

@@ -32,11 +32,9 @@ export async function collectPassed<Connection>(
   connection: Connection,
   participant: ParticipantName,
   { readFloors, deletePage }: FloorStatements<Connection>,
-  {
-    group,
-    limit,
-    after,
-  }: { readonly group: GroupId; readonly limit: number; readonly after: TransactionId | undefined },
+  group: GroupId,
+  limit: number,
+  after: TransactionId | undefined,
 ): Promise<Collected> {
   // The floor is read first, so it is committed, and keeps each deleted row from being written again.
   const floor = (await readFloors(connection, participant)).get(group)

@@ -47,7 +47,7 @@ export function journalMethods<Connection extends PooledConnection, Scope>(
     },
     raiseFloor: request(statements.raiseFloor),
     floors: request(statements.readFloors),
-    collect: async (group, limit, after) => collect(statements, { group, limit, after }),
+    collect: async (group, limit, after) => collect(statements, group, limit, after),
     forget: request(statements.forgetRows),
   }
 }

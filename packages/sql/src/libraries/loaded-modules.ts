@@ -24,8 +24,7 @@ const packageNames = new Map<string, unknown>()
 /** npm and Yarn name the folder of a package after its alias, so only its package.json has the real name. */
 function packageNameOf(folder: string): unknown {
   if (!/^(?:node_modules$|@)/.test(basename(dirname(folder)))) return undefined
-  if (!packageNames.has(folder)) packageNames.set(folder, readPackageName(folder))
-  return packageNames.get(folder)
+  return packageNames.getOrInsertComputed(folder, readPackageName)
 }
 
 function readPackageName(folder: string): unknown {

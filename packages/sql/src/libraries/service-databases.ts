@@ -80,12 +80,10 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
     }
     const library = this.#libraryOf(object)
     if (library === undefined) return undefined
-    const existing = this.#joined.get(object)
-    if (existing) return existing
-    const branch = this.#kind.branchOf(object)
-    const database = { branch, findSource: library.join(object, branch) }
-    this.#joined.set(object, database)
-    return database
+    return this.#joined.getOrInsertComputed(object, () => {
+      const branch = this.#kind.branchOf(object)
+      return { branch, findSource: library.join(object, branch) }
+    })
   }
 
   /**
