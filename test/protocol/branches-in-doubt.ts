@@ -1,4 +1,4 @@
-import { advanceRecovery, newRecovery, type Recovery } from '@verdict/participant/internal'
+import { advanceRecovery, newRecovery, type Recovery } from '../../packages/participant/src/core/recovery.ts'
 import { limits } from './limits.ts'
 
 /** The branches in doubt of an instance, as plain data. The search chooses when the next inquiry is sent. */

@@ -1,14 +1,12 @@
+import type { CallResult, InstanceId, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
 import {
-  beginCall,
   type DelegationEffect,
   type Delegations,
   delegationEnded,
-  type EnlistedBranches,
   newDelegations,
-  noteAnswer,
   readDelegationReply,
-} from '@verdict/client/internal'
-import type { CallResult, InstanceId, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
+} from '../../packages/client/src/chain/core/delegations.ts'
+import { beginCall, type EnlistedBranches, noteAnswer } from '../../packages/client/src/core/enlisted-branches.ts'
 import type { ToParticipant } from './message.ts'
 
 type OpenedBranch = ReturnType<typeof beginCall>['branch']

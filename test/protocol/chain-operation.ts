@@ -1,6 +1,6 @@
-import type { Branch, BranchEvent } from '@verdict/participant/internal'
 import type { ParticipantName, Payload, Token } from '@verdict/protocol'
 import type { DelegationResult } from '@verdict/protocol/internal'
+import type { Branch, BranchEvent } from '../../packages/participant/src/core/branch.ts'
 import type { Choose } from './choice.ts'
 import { nothing } from './names.ts'
 

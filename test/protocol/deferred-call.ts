@@ -1,8 +1,9 @@
 import { beginTry, type CallRow, endTry, firstDue, firstForOthers, newRow, showsTry } from '@verdict/lmdb/internal'
 import type { CallTry } from '@verdict/participant'
-import { type AttemptResult, stateAfter } from '@verdict/participant/internal'
 import { type GroupId, maxDeferredBytes, maxPassedCalls, type Token, type TransactionId } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
+import type { AttemptResult } from '../../packages/participant/src/core/job-types.ts'
+import { stateAfter } from '../../packages/participant/src/outbox/core/retry.ts'
 import type { Choose } from './choice.ts'
 import { nothing, q, refusal } from './names.ts'
 

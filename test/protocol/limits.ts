@@ -1,4 +1,5 @@
-import type { BranchLimits, RecoveryLimits } from '@verdict/participant/internal'
+import type { BranchLimits } from '../../packages/participant/src/core/branch.ts'
+import type { RecoveryLimits } from '../../packages/participant/src/core/recovery.ts'
 import { budgetMs } from './names.ts'
 
 // Time stands still: what is due is a choice of the search.

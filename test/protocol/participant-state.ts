@@ -1,5 +1,5 @@
-import { type Branch, branchWakeAtMs } from '@verdict/participant/internal'
 import type { InstanceId, ParticipantName, Token, TransactionId } from '@verdict/protocol'
+import { type Branch, branchWakeAtMs } from '../../packages/participant/src/core/branch.ts'
 import { type BranchesInDoubt, noBranchesInDoubt } from './branches-in-doubt.ts'
 import type { Delegating, OpeningHistory } from './chain-operation.ts'
 import type { Choose } from './choice.ts'

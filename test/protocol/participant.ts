@@ -1,36 +1,5 @@
 import type { Row } from '@verdict/participant'
 import {
-  actionFor,
-  advanceBranch,
-  answerFor,
-  type Branch,
-  type BranchEffect,
-  type BranchEvent,
-  branchWakeAtMs,
-  busyNothing,
-  canDecideFromMemory,
-  canOpenAgain,
-  canRunAgain,
-  type EndReadOnlyAnswer,
-  type GroupAnswer,
-  groupAnswerOf,
-  hasEnded,
-  type InDoubtBranch,
-  isContradictedBy,
-  mayBeDropped,
-  newBranch,
-  newOneShot,
-  type OnePhaseAnswer,
-  oneShotResults,
-  refusedVote,
-  rowOf,
-  type SealedList,
-  type UnsignedVote,
-  unknownBranch,
-  voteFor,
-  voteFromJournal,
-} from '@verdict/participant/internal'
-import {
   type Alone,
   branchOf,
   type Call,
@@ -46,6 +15,41 @@ import {
   type Token,
   type TransactionId,
 } from '@verdict/protocol'
+import {
+  advanceBranch,
+  answerFor,
+  type Branch,
+  type BranchEffect,
+  type BranchEvent,
+  branchWakeAtMs,
+  canOpenAgain,
+  canRunAgain,
+  type EndReadOnlyAnswer,
+  hasEnded,
+  isContradictedBy,
+  mayBeDropped,
+  newBranch,
+  newOneShot,
+  type OnePhaseAnswer,
+  oneShotResults,
+  rowOf,
+  type SealedList,
+  voteFromJournal,
+} from '../../packages/participant/src/core/branch.ts'
+import {
+  actionFor,
+  canDecideFromMemory,
+  type GroupAnswer,
+  groupAnswerOf,
+} from '../../packages/participant/src/core/outcome-action.ts'
+import type { InDoubtBranch } from '../../packages/participant/src/core/recovery.ts'
+import {
+  busyNothing,
+  refusedVote,
+  type UnsignedVote,
+  unknownBranch,
+  voteFor,
+} from '../../packages/participant/src/core/unsigned-vote.ts'
 import { noBranchesInDoubt, recover } from './branches-in-doubt.ts'
 import { ChainOperation } from './chain-operation.ts'
 import type { Choose } from './choice.ts'

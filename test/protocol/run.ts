@@ -1,26 +1,4 @@
 import {
-  advanceResending,
-  type BranchEnd,
-  beginCall,
-  branchesLeft,
-  branchesToAsk,
-  branchesToEnd,
-  branchForLastCall,
-  calledBranches,
-  type EnlistedBranches,
-  newEnlistedBranches,
-  newResending,
-  noteAnswer,
-  openings,
-  type Resending,
-  type ResendTiming,
-  readDecided,
-  readFound,
-  readLone,
-  setRollbackOnly,
-  type TransactionResult,
-} from '@verdict/client/internal'
-import {
   type Alone,
   type BranchList,
   type CallResult,
@@ -41,6 +19,29 @@ import {
   sealList,
   type TransactionId,
 } from '@verdict/protocol'
+import { readDecided, readFound, readLone, type TransactionResult } from '../../packages/client/src/core/answer.ts'
+import {
+  beginCall,
+  calledBranches,
+  type EnlistedBranches,
+  newEnlistedBranches,
+  noteAnswer,
+  openings,
+  setRollbackOnly,
+} from '../../packages/client/src/core/enlisted-branches.ts'
+import {
+  type BranchEnd,
+  branchesLeft,
+  branchesToEnd,
+  branchForLastCall,
+} from '../../packages/client/src/core/read-only-branches.ts'
+import {
+  advanceResending,
+  newResending,
+  type Resending,
+  type ResendTiming,
+} from '../../packages/client/src/core/resend.ts'
+import { branchesToAsk } from '../../packages/client/src/core/short-path.ts'
 import { type ChainCalls, ChainShell, newChainCalls } from './chain-calls.ts'
 import { logOperationsUnderLease } from './lease.ts'
 import type { ModelMessage, ToRun } from './message.ts'

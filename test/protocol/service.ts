@@ -1,5 +1,5 @@
-import type { Branch } from '@verdict/participant/internal'
 import type { InstanceId, TransactionId } from '@verdict/protocol'
+import type { Branch } from '../../packages/participant/src/core/branch.ts'
 import { describeRow, type ListName } from './describe-message.ts'
 import type { ModelMessage } from './message.ts'
 import { advanceParticipant } from './participant.ts'
