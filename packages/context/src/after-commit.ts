@@ -51,15 +51,6 @@ export function inTransaction(): boolean {
   return false
 }
 
-/**
- * Marks a point to which work can be taken back, as a savepoint of a database does. It goes by time, as that does: of
- * code that runs side by side all is taken back.
- * @returns a function that drops what `afterCommit` has registered since
- */
-export function commitCallbackSavepoint(): () => void {
-  return currentCallbacks()?.savepoint() ?? (() => undefined)
-}
-
 /** The callbacks of the transaction or branch to which the running code belongs. */
 export function currentCallbacks(): CommitCallbacks | undefined {
   const { kind, operation } = currentContext()

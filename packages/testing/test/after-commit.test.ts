@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterCommit, isInDoubt, isTransactionAborted, outside, type Transaction } from '@verdict/client'
-import { commitCallbackSavepoint } from '@verdict/context'
+import { currentCallbacks } from '@verdict/context'
 import { defineParticipant, type ParticipantEvent, refuse } from '@verdict/participant'
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
@@ -105,9 +105,9 @@ test('the callbacks of an attempt that lost a lock are dropped', async () => {
 test('callbacks registered after a savepoint are dropped when it is rolled back', async () => {
   await verdict.client.transaction(() => {
     afterCommit(note('before'))
-    const rollBack = commitCallbackSavepoint()
+    const savepoint = currentCallbacks()?.openSavepoint(() => () => true)
     afterCommit(note('inside'))
-    rollBack()
+    savepoint?.rollBack()
     afterCommit(note('after'))
   })
   expect(ran).toEqual(['before', 'after'])

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, isTransactionAborted, type TransactionAborted } from '@verdict/client'
-import { commitCallbackSavepoint } from '@verdict/context'
+import { currentCallbacks } from '@verdict/context'
 import { lmdb } from '@verdict/lmdb'
 import { defineParticipant, type Observer, refuse } from '@verdict/participant'
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
@@ -250,9 +250,9 @@ describe('the transaction aborts, and no deferred call runs,', () => {
   test('if the call may belong to a nested transaction that was rolled back', async () => {
     const work = verdict.client.transaction(async (tx) => {
       tx.after('orders').publish('before')
-      const rollBack = commitCallbackSavepoint()
+      const savepoint = currentCallbacks()?.openSavepoint(() => () => true)
       tx.after('orders').publish('inside')
-      rollBack()
+      savepoint?.rollBack()
     })
     expect((await abortedBy(work)).message).toContain('orders.publish was deferred while a nested transaction')
     await expectNone()

@@ -1,6 +1,6 @@
 import { MikroORM, EntitySchema as MikroSchema } from '@mikro-orm/postgresql'
 import { connect } from '@verdict/client'
-import { commitCallbackSavepoint, inTransaction } from '@verdict/context'
+import { currentCallbacks, inTransaction } from '@verdict/context'
 import { defineParticipant, type Resource } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
@@ -135,9 +135,9 @@ describe.each(Object.entries(services))('%s', (title, make) => {
 
     test('if a savepoint has dropped their commit', async () => {
       await run(async () => {
-        const rollBack = commitCallbackSavepoint()
+        const savepoint = currentCallbacks()?.openSavepoint(() => () => true)
         await add('a')
-        rollBack()
+        savepoint?.rollBack()
       })
       expect([notifications, rollbacks]).toEqual([[], ['outside']])
     })

@@ -29,9 +29,9 @@ const writeThen =
 
 /** Runs some work in a savepoint, and rolls it back, as the client of a database does. */
 async function inUndoneSavepoint(work: () => Promise<unknown>): Promise<void> {
-  const rollBack = currentCallbacks()?.savepoint()
+  const savepoint = currentCallbacks()?.openSavepoint(() => () => true)
   await work()
-  rollBack?.()
+  savepoint?.rollBack()
 }
 
 describe('a chain of calls', () => {
