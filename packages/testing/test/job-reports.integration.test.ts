@@ -79,7 +79,7 @@ test('the client of a relay reports no activity, unlike that of an application',
     },
   }
   const relay = await connectCallPassing({ world, participant: from.name, group: undefined })
-  await relay.pass({ from, to: participantName('absent'), asksFirst: false, take: async () => [] })
+  await relay.pass({ from, to: participantName('absent'), take: async () => [] })
   await relay.close()
   const client = await connect({ world, owner: 'shop' })
   await client.transaction((tx) => tx.on('absent')['send']?.(), { budgetMs: 50 }).catch(() => undefined)
