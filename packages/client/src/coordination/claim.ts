@@ -2,7 +2,6 @@ import {
   type Answer,
   type Await,
   type Awaited,
-  describeValue,
   type Key,
   maxPermits,
   type Payload,
@@ -12,7 +11,7 @@ import {
   type SessionResult,
 } from '@verdict/protocol'
 import { anySignal, raceAbort } from '../abort-signal.ts'
-import { ClientError, LeaseUnavailable } from '../core/errors.ts'
+import { badOption, ClientError, LeaseUnavailable } from '../core/errors.ts'
 import { longPollTiming, requestFromLeader } from '../requests/leader-request.ts'
 import type { HeldClaim, NotDone } from './session.ts'
 import type { SessionManager } from './session-manager.ts'
@@ -57,7 +56,7 @@ export interface ClaimRequest {
   readonly isEarly: boolean
 }
 
-export const claimOptions = { signal: true, waitMs: true, releaseWhen: true, startWhen: true }
+export const claimOptions = { signal: true, waitMs: true, releaseWhen: true, startWhen: true } as const
 
 /** @throws ClientError `bad-option` */
 export function readClaimOptions(
@@ -80,10 +79,6 @@ export function readClaimOptions(
 export function checkPermits(permits: unknown): number {
   if (typeof permits === 'number' && Number.isInteger(permits) && permits >= 1 && permits <= maxPermits) return permits
   throw badOption('permits', permits, `a whole number from 1 to ${maxPermits}`)
-}
-
-function badOption(name: string, found: unknown, expected: string): ClientError {
-  return new ClientError('bad-option', `${name} is ${describeValue(found)}: expected ${expected}.`)
 }
 
 /** The minimum wait for the group, even with `waitMs: 0`: a session and a claim take two log entries. */

@@ -12,7 +12,7 @@ import {
   type Viewed,
 } from '@verdict/protocol'
 import { anySignal, pause, raceAbort } from '../abort-signal.ts'
-import { ClientError, SettingChanged, SettingInDoubt } from '../core/errors.ts'
+import { badOption, ClientError, SettingChanged, SettingInDoubt } from '../core/errors.ts'
 import type { SettingRead } from '../core/log-operations.ts'
 import { Codec } from './codec.ts'
 import { KeyWatch, type View, type Watch, type WatchOptions } from './key-watch.ts'
@@ -220,8 +220,5 @@ export function expectedRevision(method: string, options: SetOptions): Revision 
   if (expect === undefined) return undefined
   if (expect === 'absent') return 0 as Revision
   if (Number.isSafeInteger(expect) && expect > 0) return expect as Revision
-  throw new ClientError(
-    'bad-option',
-    `expect is ${describeValue(expect)}: expected a revision that the setting had, or 'absent'.`,
-  )
+  throw badOption('expect', expect, "a revision that the setting had, or 'absent'")
 }

@@ -25,8 +25,7 @@ const rulesByClass = new WeakMap<object, SerializerRules>()
 /** Returns the rules as they were when an instance of this class was first stored. */
 export function rulesFor(instance: object): SerializerRules {
   const prototype: object = Object.getPrototypeOf(instance)
-  const rules = rulesByClass.getOrInsertComputed(prototype, () => new SerializerRules())
-  return rules
+  return rulesByClass.getOrInsertComputed(prototype, () => new SerializerRules())
 }
 
 /**

@@ -82,11 +82,9 @@ let entry: readonly string[] | undefined
 function bundlesTransformer(loaded: readonly string[]): boolean {
   entry ??= orElse(entryFiles, [])
   const ownFiles = [...entry, ...loaded].filter((path) => /\.[cm]?js$/.test(path) && !path.includes('node_modules'))
-  return ownFiles.some((path) => {
-    if (!scannedFiles.has(path))
-      scannedFiles.set(path, transformerCode.test(orElse(() => readFileSync(path, 'latin1'), '')))
-    return scannedFiles.get(path)
-  })
+  return ownFiles.some((path) =>
+    scannedFiles.getOrInsertComputed(path, () => transformerCode.test(orElse(() => readFileSync(path, 'latin1'), ''))),
+  )
 }
 
 /**

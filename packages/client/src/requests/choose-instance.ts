@@ -26,7 +26,7 @@ const offerRequestTiming: ResendTiming = { ...firstCallTiming, resendMs: 200, ma
 const gatherMs = 5
 
 /** The call that needs an instance. */
-interface Choice {
+export interface Choice {
   readonly id: TransactionId
   readonly participant: ParticipantName
   readonly endsAtMs: number

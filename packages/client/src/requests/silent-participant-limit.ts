@@ -43,12 +43,11 @@ export class SilentParticipantLimit {
    * @param giveUp aborts the transaction, and may be called before `enter` returns
    */
   enter(participant: ParticipantName, capacity: number, giveUp: (reason: Reason) => void): () => void {
-    const awaited: AwaitedParticipant = this.#awaited.get(participant) ?? {
+    const awaited = this.#awaited.getOrInsertComputed(participant, () => ({
       calls: new TransientMap(),
       lastReplyAtMs: this.#clock.nowMs(),
       timer: undefined,
-    }
-    this.#awaited.set(participant, awaited)
+    }))
     const call = { capacity, giveUp }
     awaited.calls.set(call, true)
     this.#check(participant, awaited)

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { types } from 'node:util'
+import { isPlain } from '@verdict/protocol/internal'
 
 /** A longer parameter or result is not compared, because each byte costs time. */
 export const maxPrintedLength: number = 4 * 1024 * 1024
@@ -29,10 +30,4 @@ export function printValue(value: unknown, maxLength: number = maxPrintedLength,
     text += isList ? `${part},` : `${name}=${part},`
   }
   return `${text}]`
-}
-
-/** It does not compare with `Object.prototype`, of which Jest has a second one. */
-function isPlain(value: object): boolean {
-  const prototype = Object.getPrototypeOf(value)
-  return prototype === null || Object.getPrototypeOf(prototype) === null
 }
