@@ -3,7 +3,7 @@ import type { LocalLink } from '@verdict/runtime/internal'
 
 /** How `startService` controls an instance, beyond the public options of `serve`. */
 export interface ServiceControl {
-  /** Whether the application has paused the service. It may do so while the instance is starting. */
+  /** Whether the application has paused the service. It is read when the instance starts to take calls. */
   readonly isPaused: () => boolean
   /** Whether the reason for that pause is a shutdown. */
   readonly isShuttingDown: () => boolean

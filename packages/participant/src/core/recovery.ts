@@ -1,14 +1,4 @@
-import {
-  type BranchList,
-  type Digest,
-  type GroupId,
-  groupOf,
-  type HeldBranch,
-  maxIdsPerMessage,
-  type Token,
-  type TraceContext,
-  type TransactionId,
-} from '@verdict/protocol'
+import { type GroupId, groupOf, type HeldBranch, maxIdsPerMessage, type TransactionId } from '@verdict/protocol'
 import { TimerQueue } from '@verdict/runtime'
 import { backoffMs } from '@verdict/runtime/internal'
 
@@ -19,14 +9,7 @@ import { backoffMs } from '@verdict/runtime/internal'
 const maxListedPerInquiry = 4_000
 
 /** A prepared branch whose outcome this instance does not know. */
-export interface InDoubtBranch {
-  readonly id: TransactionId
-  readonly digest: Digest
-  readonly token: Token
-  /** The branch list, if this instance was asked to prepare under it. */
-  readonly list?: BranchList
-  readonly trace?: TraceContext
-}
+export type InDoubtBranch = HeldBranch
 
 interface Watched {
   readonly doubt: InDoubtBranch

@@ -99,11 +99,9 @@ export class StuckBranches {
         this.#branches.delete(id)
         continue
       }
-      const group = groupOf(id)
-      const branches = byGroup.get(group) ?? []
+      const branches = byGroup.getOrInsert(groupOf(id), [])
       const ageMs = Math.max(0, Math.round(nowMs - sinceMs))
       branches.push({ id, kind, ...(code === undefined ? {} : { code }), note, ageMs })
-      byGroup.set(group, branches)
     }
     for (const [group, branches] of byGroup) {
       for (let from = 0; from < branches.length; from += maxIdsPerMessage) {
