@@ -62,10 +62,9 @@ export class ServiceVersion {
   #register(): Versions {
     const { world = globalThis, namespace } = defaultsFor(this.#options)
     const key = `${this.#options.namespace ?? namespace ?? ''}.${this.#options.name}`
-    const byName = byWorld.get(world) ?? new Map<string, Versions>()
-    this.#versions = byName.get(key) ?? { running: new Set(), latest: this }
+    const byName = byWorld.getOrInsert(world, new Map())
+    this.#versions = byName.getOrInsert(key, { running: new Set(), latest: this })
     this.#versions.latest = this
-    byWorld.set(world, byName.set(key, this.#versions))
     return this.#versions
   }
 

@@ -85,8 +85,7 @@ function carriesReplies(stream: Readable, pipes = 0): boolean {
 /** Records a reader, and returns whether a lost attempt of the same transaction came first. */
 function hasEarlierReader(attempt: Attempt, stream: object): boolean {
   const firstReaders = readers.getOrInsertComputed(attempt.series, () => new WeakMap<object, Attempt>())
-  if (!firstReaders.has(stream)) firstReaders.set(stream, attempt)
-  return firstReaders.get(stream) !== attempt
+  return firstReaders.getOrInsert(stream, attempt) !== attempt
 }
 
 function refuse(attempt: Attempt, stream: object): void {
