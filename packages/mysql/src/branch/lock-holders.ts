@@ -2,6 +2,7 @@ import { type LockHolder, maxLockHolders } from '@verdict/protocol'
 import { type LockInspector, nameSession, type SessionOwners, type SessionPools } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
+import type { BlockedSession } from '../deadlocks/mariadb-waits.ts'
 import type { ServerWaits } from '../deadlocks/server-waits.ts'
 
 // Listing locks needs privileges that a service may lack: PROCESS, and in MySQL SELECT on `data_locks` and
@@ -18,17 +19,8 @@ const selectHolders = `
   left join information_schema.processlist process on process.id = holder.trx_mysql_thread_id
   where waiter.trx_mysql_thread_id = ? limit ?`
 
-interface FoundSession {
-  readonly session: number
-  /** Null if the session has ended. */
-  readonly user: string | null
-  readonly host: string | null
-}
-
-interface FoundHolder extends FoundSession {
-  readonly table: string
-  readonly mode: string
-}
+type FoundHolder = Omit<BlockedSession, 'waiter'>
+type FoundSession = Omit<FoundHolder, 'table' | 'mode'>
 
 /** Inspects the locks that the session of a branch waits for. */
 export function lockInspector(

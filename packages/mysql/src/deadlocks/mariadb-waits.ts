@@ -42,6 +42,7 @@ export interface BlockedSession {
   readonly table: string
   readonly mode: string
   readonly session: number
+  /** Null if the session has ended. */
   readonly user: string | null
   readonly host: string | null
 }

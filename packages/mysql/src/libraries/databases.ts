@@ -12,8 +12,7 @@ const branches = new WeakMap<object, CallerBranch>()
 /** A pool and its promise wrapper, `pool.promise()`, share one `CallerBranch`. */
 function branchOf(object: object): CallerBranch {
   const key = isPool(object) ? corePoolOf(object) : object
-  const branch = branches.getOrInsertComputed(key, () => new CallerBranch())
-  return branch
+  return branches.getOrInsertComputed(key, () => new CallerBranch())
 }
 
 const postgresOnly = 'Verdict supports only with PostgreSQL. With MySQL, use the sql session that operations receive.'

@@ -96,7 +96,7 @@ export async function claimCalls(
   })
 }
 
-function keysOf(rows: readonly { readonly key: CallKey }[]): CallKey[] {
+export function keysOf(rows: readonly { readonly key: CallKey }[]): CallKey[] {
   return rows.map(({ key }) => key)
 }
 

@@ -180,14 +180,13 @@ async function changeFree(
   return free
 }
 
-export const stopCalls: StoreRequest<Connection, 'stop'> = (connection, participant, keys, reason) => {
-  return connection.transaction(() =>
+export const stopCalls: StoreRequest<Connection, 'stop'> = (connection, participant, keys, reason) =>
+  connection.transaction(() =>
     changeFree(connection, participant, keys, `state = 'waiting'`, {
       text: `state = 'failed', begun = false, reason = ?, due = least(due, ${now})`,
       values: [Buffer.from(storableReason(reason))],
     }),
   )
-}
 
 export const discardCalls: StoreRequest<Connection, 'discard'> = (connection, participant, keys, reason) => {
   const erase = `input = '', otherwise = null`

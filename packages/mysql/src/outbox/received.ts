@@ -2,7 +2,7 @@ import type { CallKey, ParticipantName } from '@verdict/protocol'
 import { receivedMark, receivedOwner } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { rowsByKey } from '../journal/rows-by-key.ts'
-import { deleteCalls } from './jobs.ts'
+import { deleteCalls, keysOf } from './jobs.ts'
 import { now } from './time.ts'
 
 const owner = receivedOwner as ParticipantName
@@ -41,10 +41,6 @@ export async function deleteReceived(connection: Connection, _: ParticipantName,
       where participant = '${owner}' and state = 'discarded' and begun = false and called = '-' and group_id = '-' and due <= ${now} limit ?`,
     [limit],
   )
-  await deleteCalls(
-    connection,
-    owner,
-    rows.map(({ key }) => key),
-  )
+  await deleteCalls(connection, owner, keysOf(rows))
   return rows.length
 }

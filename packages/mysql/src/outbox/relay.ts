@@ -3,7 +3,7 @@ import type { CallKey, ParticipantName, PassedCall } from '@verdict/protocol'
 import { passedCall, type StoreRequest, type TakenRow } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import type { SqlPart } from '../journal/rows-by-key.ts'
-import { deleteCalls, lockFreeCalls, readCall, type StoredCall } from './jobs.ts'
+import { deleteCalls, keysOf, lockFreeCalls, readCall, type StoredCall } from './jobs.ts'
 import { listFirstCalls } from './polling.ts'
 import { msOf, now } from './time.ts'
 
@@ -41,8 +41,7 @@ export async function findFreeCalls(
         where participant = ? and ${isWaiting.text} and called = ? and group_id = ? and due <= ${now} order by due limit ? offset ?`,
       [participant, called, group, page, offset],
     )
-    const keys = rows.map(({ key }) => key)
-    const unlocked = new Set(await lockFreeCalls(connection, participant, keys, isWaiting))
+    const unlocked = new Set(await lockFreeCalls(connection, participant, keysOf(rows), isWaiting))
     free.push(...rows.filter(({ key }) => unlocked.has(key)))
     isMore = rows.length === page
   }
@@ -51,7 +50,7 @@ export async function findFreeCalls(
     total += bytes
     return index === 0 || total <= maxBytes
   })
-  return fitting.map(({ key }) => key)
+  return keysOf(fitting)
 }
 
 /**

@@ -3,7 +3,7 @@ import type { CallKey, ParticipantName } from '@verdict/protocol'
 import { groupSchedules, type SelectedSchedule, type StoreRequest } from '@verdict/sql'
 import type { Connection, InternalValue } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
-import { deleteCalls, insertCalls, lockFreeCalls } from './jobs.ts'
+import { deleteCalls, insertCalls, keysOf, lockFreeCalls } from './jobs.ts'
 import { msOf, now, timestamp } from './time.ts'
 
 // The table `verdict_schedule` stores when each schedule was last due. One transaction advances that time and inserts
@@ -93,7 +93,6 @@ async function forgetFailed(
       order by substring(call_key, locate('.', call_key)) desc limit ${forgottenAtOnce} offset ?`,
     [participant, participant, Buffer.from(name), retained],
   )
-  const found = old.map(({ key }) => key)
   // An operator may have retried one of the calls meanwhile.
-  await deleteCalls(connection, participant, await lockFreeCalls(connection, participant, found, failed))
+  await deleteCalls(connection, participant, await lockFreeCalls(connection, participant, keysOf(old), failed))
 }
