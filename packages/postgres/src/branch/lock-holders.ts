@@ -88,9 +88,7 @@ export function lockInspector(
       if (sqlState(error) === sqlStates.lockNotAvailable) return last
       if (sqlState(error) !== sqlStates.deadlockDetected) return []
       const detail = 'detail' in error && typeof error.detail === 'string' ? error.detail : undefined
-      return holdersInDeadlock(detail, pid, owners, (pids) =>
-        explain((lookupSession) => describeSessions(lookupSession, pids)),
-      )
+      return holdersInDeadlock(detail, pid, owners, explain)
     },
   }
 }
@@ -161,9 +159,6 @@ async function holdersBehindQueue(
 
 const waitLine = /waits for (\w+) on ([^;]+); blocked by process (\d+)/g
 
-/** Reads the descriptions of sessions by process id. Empty if the server does not reply soon. */
-type DescribeSessions = (pids: readonly number[]) => Promise<readonly SessionRow[]>
-
 interface SessionRow extends DescribedSession {
   readonly pid: number
 }
@@ -178,7 +173,7 @@ async function holdersInDeadlock(
   detail: string | undefined,
   victim: number,
   owners: SessionOwners,
-  recognise: DescribeSessions,
+  explain: SessionPools<Connection>['explain'],
 ): Promise<readonly LockHolder[]> {
   const waits = [...(detail ?? '').matchAll(waitLine)].map(([, mode = '', what = '', process]) => ({
     what: whatIs(what),
@@ -187,7 +182,7 @@ async function holdersInDeadlock(
   }))
   const others = waits.filter(({ pid }) => pid !== victim)
   const unknownPids = others.map(({ pid }) => pid).filter((pid) => !owners.has(pid))
-  const sessions = unknownPids.length === 0 ? [] : await recognise(unknownPids)
+  const sessions = unknownPids.length === 0 ? [] : await explain((session) => describeSessions(session, unknownPids))
   return others.map(({ what, mode, pid }) => {
     const session = sessions.find((one) => one.pid === pid)
     return { what, mode, ...nameSession(pid, session, owners, owners.get(victim)) }

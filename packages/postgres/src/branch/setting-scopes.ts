@@ -14,12 +14,15 @@ const replacedByClient: PoolDifference = {
   remedy: 'Use SET LOCAL in a transaction of that client.',
 }
 
-interface SettingStatement {
+/** A statement of the application that is about to be sent. */
+export interface PendingStatement {
   readonly text: string
   readonly values: readonly unknown[] | undefined
   readonly client: object | undefined
-  readonly turnOf: object | undefined
+  /** The open inner transaction of that client. */
   readonly transaction: Savepoint | undefined
+  /** The client in whose turn it is sent. */
+  readonly turnOf: object | undefined
 }
 
 /** Finds out how long each change of a setting lasts, and passes it to the check of overlapping clients. */
@@ -36,12 +39,12 @@ export class SettingScopes {
   }
 
   /** Handles a statement that got the settings of another client. That is harmless while it sets up its own. */
-  noteForeign({ text, client }: SettingStatement, source?: string): void {
+  noteForeign({ text, client }: PendingStatement, source?: string): void {
     if (!this.#shared.isHook(client) && !setsConstants(text, source)) this.#shared.doubtSettings()
   }
 
   /** @param source the source of the functions that the statement calls, if these make the change */
-  note({ text, values, client, turnOf, transaction }: SettingStatement, source?: string): void {
+  note({ text, values, client, turnOf, transaction }: PendingStatement, source?: string): void {
     const { local, lasting, reset } = source ? namesChangedBy(source) : namesChangedBy(text, values)
     if (![...local, ...lasting, ...reset].some(mayChooseTenant)) return
     this.#checkReplaced(client === undefined ? local : undefined, [...lasting, ...reset])
