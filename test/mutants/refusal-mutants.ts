@@ -40,7 +40,7 @@ export const refusalMutants: readonly Mutant[] = [
   {
     fault: 'another isolation level is ignored',
     package: 'protocol',
-    code: "const level = isolationLevel ?? ''",
+    code: "const level = isolationLevel || ''",
     replacement: "const level = ''",
     caughtBy: [inFile('packages/testing/test/refusals', 'refuse a level that they would ignore')],
   },

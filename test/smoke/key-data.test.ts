@@ -133,7 +133,21 @@ test('a fingerprint that can be compared is accepted, and has the hash of 0.8.0'
       return true
     }
   }
-  const parts = [{}, new EmptyBody(), new Row(1), new Date(), Buffer.alloc(0), form('a'), new Headers(), { pipe: 1 }]
+  // The data classes of Effect have such a method.
+  class Pipeable extends Row {
+    pipe(): void {}
+  }
+  const parts = [
+    {},
+    new EmptyBody(),
+    new Row(1),
+    new Pipeable(1),
+    new Date(),
+    Buffer.alloc(0),
+    form('a'),
+    new Headers(),
+    { pipe: 1 },
+  ]
   for (const fingerprint of [...parts, parts, undefined]) expect(hash(fingerprint)).toBe(releasedHash(fingerprint))
 })
 
@@ -205,10 +219,17 @@ test('the fields of an instance keep their types', () => {
   expect(replayOf(new Row(field))).toStrictEqual({ field })
 })
 
+class ZonedDate extends Date {
+  override toISOString(): string {
+    return '1970-01-01T09:00:00.000+09:00'
+  }
+}
+
 test.each<[string, unknown, unknown]>([
   ['a function or a promise in an instance', new Row([() => 1, Promise.resolve()]), { field: [undefined, {}] }],
   ['a large bigint in an instance', new Row(2n ** 64n), { field: '18446744073709551616' }],
   ['a Map with numbers as keys in an instance', new Row(new Map([[1, 2]])), { field: {} }],
+  ['a date with a time zone in an instance', new Row(new ZonedDate(0)), { field: '1970-01-01T09:00:00.000+09:00' }],
   ['a decimal', { total: Object.assign(new Money(), { toJSON: () => '1.50' }) }, { total: '1.50' }],
   ["data of a test runner's sandbox", runInNewContext('({ get total() { return 1 } })'), { total: 1 }],
   ['a body that imitates the mark of a class', { '(class) User1': null }, { '(class) User1': null }],

@@ -118,6 +118,11 @@ describe('a response is sent unchanged, without a warning', () => {
     ['with the status 202', 202, (response) => void response.sendStatus(202)],
     ['with an error status', 402, (response) => void response.sendStatus(402)],
     ['as an event stream', 200, (response) => void response.writeHead(200, events).end('data: placed')],
+    [
+      'as an event stream with a bigint in a header',
+      200,
+      (response) => void response.writeHead(200, { ...events, 'x-order': 7n as never }).end('data: placed'),
+    ],
     ['in afterCommit', 201, (response) => afterCommit(() => response.sendStatus(201))],
     ['in outside', 200, (response) => void outside(() => response.json('received'))],
   ])('%s', async (_, status, respond) => {

@@ -56,7 +56,10 @@ describe('options', () => {
   test.each<object>([
     { timeout: undefined },
     { signal: undefined, path: '/orders', headers: {} },
+    { queue: null },
+    { queue: false },
     { isolationLevel: null },
+    { isolationLevel: false },
     { isolationLevel: '' },
     { isolationLevel: 'READ COMMITTED' },
     { isolationLevel: 'ReadCommitted' },

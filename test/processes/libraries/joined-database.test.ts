@@ -420,11 +420,11 @@ test('TypeORM still requires a transaction for a lock outside of branches, and s
 })
 
 test('a query after a transaction that committed without any work is refused, unlike one after other transactions', async () => {
-  async function saveAfter(work: () => unknown, text: string): Promise<void> {
+  async function saveAfter(work: Parameters<typeof client.transaction>[0], text: string): Promise<void> {
     const committed = Promise.withResolvers<void>()
     let late: Promise<unknown> | undefined
-    await client.join(async () => {
-      await work()
+    await client.transaction(async (tx) => {
+      await work(tx)
       late = committed.promise.then(() => save(text))
     })
     committed.resolve()
@@ -432,7 +432,8 @@ test('a query after a transaction that committed without any work is refused, un
   }
   await saveAfter(() => save('a'), 'b')
   await expect(saveAfter(() => undefined, 'c')).rejects.toThrow('use verdict.join in the route')
-  expect(await notes()).toBe('a b')
+  await saveAfter((tx) => tx.set(client.setting<boolean>('sale'), true), 'd')
+  expect(await notes()).toBe('a b d')
 })
 
 test('a save that the callback did not await does not end the process', async () => {

@@ -30,7 +30,9 @@ export function guardResponse(transaction: TransactionScope): void {
 
 /** The status 202 and the head of an event stream promise no outcome. */
 export function promisesSuccess(status: number, headers: unknown): boolean {
-  return status < 400 && status !== 202 && !JSON.stringify(headers).includes('text/event-stream')
+  if (status >= 400 || status === 202) return false
+  const text = JSON.stringify(headers, (_, part: unknown) => (typeof part === 'bigint' ? undefined : part))
+  return !text.includes('text/event-stream')
 }
 
 /** Wraps the methods of one response, whose request may run any number of transactions. */
