@@ -232,4 +232,41 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     replacement: '[name]',
     caughtBy: [inFile('test/processes/differential/postponed-work', 'its own temporary table')],
   },
+  {
+    fault: 'database: an inner commit runs the deferred triggers of the callback',
+    package: 'postgres',
+    code: 'wanted.filter(({ qualified }) => !queued.has(qualified))',
+    replacement: 'wanted',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the callback around them alone')],
+  },
+  {
+    fault: 'database: an inner commit runs the deferred triggers of a join',
+    package: 'postgres',
+    code: 'this.postponed.beginPart(part)',
+    replacement: '',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the join around them alone')],
+  },
+  {
+    fault: 'database: a trigger that has run waits after any write of the callback',
+    package: 'postgres',
+    code: 'this.#fired.get(name) !== now',
+    replacement: 'true',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the callback around them alone')],
+  },
+  {
+    fault: 'database: a waiting trigger misses the settings of an inner transaction',
+    package: 'postgres',
+    code: 'throw this.#shared.report(sharedTrigger)',
+    replacement: 'void 0',
+    caughtBy: [
+      inFile('test/processes/differential/postponed-work', 'aborts the transaction if it would miss local settings'),
+    ],
+  },
+  {
+    fault: 'database: the rows of an open inner transaction count as those of the callback',
+    package: 'postgres',
+    code: 'if (!hasTransaction) pending.queued = undefined',
+    replacement: 'pending.queued = undefined',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'has called a function meanwhile')],
+  },
 ]

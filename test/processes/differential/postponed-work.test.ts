@@ -32,6 +32,12 @@ await pool.query(`
     update total set n = n + current_setting('app.fee')::int; return null;
   end $$;
   create constraint trigger audit after insert on audited initially deferred for each row execute function audit();
+  create table invoice (n int); create table item (n int);
+  create function sum_items() returns trigger language plpgsql as $$ begin
+    update invoice set n = (select coalesce(sum(n), 0) from item); return null;
+  end $$;
+  create constraint trigger sum_items after insert on invoice initially deferred for each row execute function sum_items();
+  create function add_invoice() returns void language sql as $$ insert into invoice values (0) $$;
   create function book() returns void language plpgsql as $$ begin
     create temp table if not exists of_function (n int) on commit drop;
     insert into of_function values (1);
@@ -103,7 +109,7 @@ async function runUnits(units: readonly Unit[], isRoute: boolean): Promise<unkno
 
 async function observe(run: () => Promise<unknown>): Promise<unknown> {
   await pool.query(`drop table if exists kept; delete from total; insert into total values (0);
-    delete from line; delete from seat; delete from child`)
+    delete from line; delete from seat; delete from child; delete from invoice; delete from item`)
   const seen = await run()
   await inProcess.idle()
   return [seen, (await pool.query('table total')).rows]
@@ -131,6 +137,64 @@ test.for(['callback', 'route'])(
     await fc.assert(property, { seed: Number(process.env['SEED'] ?? 1), numRuns: Number(process.env['RUNS'] ?? 200) })
   },
 )
+
+test.for(['callback', 'join'])(
+  'inner transactions have the results of the pool, and leave the triggers of the %s around them alone',
+  { timeout: 600_000 },
+  async (place) => {
+    // The mode ALL IMMEDIATE applies to the surrounding code in one database too.
+    const inner = unit.map((one) => ({ ...one, modes: one.modes.filter((mode) => !mode.includes('immediate')) }))
+    const units = fc.array(inner, { maxLength: 2 })
+    const opening = fc.constantFrom('insert into invoice values (0)', 'select add_invoice()')
+    const property = fc.property(units, opening, units, async (earlier, open, later) => {
+      const run = (first: readonly string[], last: readonly string[]) => async () => [
+        await runUnits(earlier, false),
+        await interpret(first),
+        await runUnits(later, false),
+        await interpret(last),
+      ]
+      const join = () => route.service.join(run([open], ['insert into item values (30)']), { budgetMs: 30_000 })
+      const expected = await observe(run([], []))
+      expect(await observe(place === 'join' ? () => route.inTransaction(join) : join)).toEqual(expected)
+      expect((await pool.query('table invoice')).rows).toEqual([{ n: 30 }])
+    })
+    await fc.assert(property, { seed: Number(process.env['SEED'] ?? 1), numRuns: Number(process.env['RUNS'] ?? 100) })
+  },
+)
+
+describe('a trigger whose table both a callback and its inner transaction write', () => {
+  const both = (...settings: string[]) => [
+    ...['insert into line values (1)', 'begin', ...settings],
+    ...['insert into line values (2)', 'commit', 'table total'],
+  ]
+
+  test('waits for the end of the callback', async () => {
+    expect(await observe(() => inBranch(both()))).toEqual([[0], [{ n: 2 }]])
+  })
+
+  test('aborts the transaction if it would miss local settings', async () => {
+    await expect(observe(() => inBranch(both('set local app.fee = 1')))).rejects.toThrow('in only one of the two')
+    expect((await pool.query('table line')).rows).toEqual([])
+  })
+})
+
+test('an inner commit runs its triggers although the callback has called a function meanwhile', async () => {
+  const work = async () => {
+    const client = await pool.connect()
+    for (const text of ['begin', 'insert into line values (1)']) await client.query(text)
+    await pool.query('select md5($1)', ['a'])
+    await client.query('commit')
+    client.release()
+    return await interpret(['table total'])
+  }
+  expect(await observe(() => route.service.join(work))).toEqual([[1], [{ n: 1 }]])
+})
+
+test('a join in a route keeps the triggers that it has deferred until its end', async () => {
+  const statements = ['set constraints all deferred', 'begin', 'insert into line values (1)', 'commit', 'table total']
+  const code = async () => [await route.service.join(() => interpret(statements)), await interpret(['table total'])]
+  expect(await observe(() => route.inTransaction(code))).toEqual([[[0], [1]], [{ n: 1 }]])
+})
 
 describe('a callback keeps until its end', () => {
   const inner = ['begin', 'insert into other values (1)', 'commit']

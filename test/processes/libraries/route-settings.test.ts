@@ -16,7 +16,7 @@ await testDb.sql(`
   create function commented() returns void language plpgsql as $$ begin /* for the policy */ set local app.tenant = 'ann'; end $$;
   create function with_clause() returns void language sql set app.tenant = '' as $$ select enter('ann') $$;
   create function tidy() returns void language sql as $$ select enter('ann'); select enter('') $$;
-  create function tuned() returns void language plpgsql as $$ begin set local lock_timeout = '2s'; set local work_mem = '8MB'; end $$`)
+  create function tuned() returns void language plpgsql as $$ begin set local lock_timeout = '2s'; set local work_mem = '8MB'; set local join_collapse_limit = 1; end $$`)
 const pool = running.adopt(new pg.Pool({ connectionString: testDb.server.url }), (each) => each.end())
 running.use(await startInProcess())
 let ofAround: string | undefined
