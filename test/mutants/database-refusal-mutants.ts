@@ -249,7 +249,7 @@ export const databaseRefusalMutants: readonly Mutant[] = [
   {
     fault: 'database: a trigger that has run waits after any write of the callback',
     package: 'postgres',
-    code: 'this.#fired.get(name) !== now',
+    code: 'before.get(name) !== now',
     replacement: 'true',
     caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the callback around them alone')],
   },
@@ -265,8 +265,8 @@ export const databaseRefusalMutants: readonly Mutant[] = [
   {
     fault: 'database: the rows of an open inner transaction count as those of the callback',
     package: 'postgres',
-    code: 'if (!hasTransaction) pending.queued = undefined',
-    replacement: 'pending.queued = undefined',
+    code: '!hasTransaction && this.#outerScopes.has(scope)',
+    replacement: 'this.#outerScopes.has(scope)',
     caughtBy: [inFile('test/processes/differential/postponed-work', 'has called a function meanwhile')],
   },
 ]

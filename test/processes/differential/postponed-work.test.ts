@@ -142,17 +142,18 @@ test.for(['callback', 'join'])(
   'inner transactions have the results of the pool, and leave the triggers of the %s around them alone',
   { timeout: 600_000 },
   async (place) => {
-    // The mode ALL IMMEDIATE applies to the surrounding code in one database too.
-    const inner = unit.map((one) => ({ ...one, modes: one.modes.filter((mode) => !mode.includes('immediate')) }))
-    const units = fc.array(inner, { maxLength: 2 })
+    // The mode ALL IMMEDIATE applies to the surrounding code in one database too, so it comes only before the invoice.
+    const later = unit.map((one) => ({ ...one, modes: one.modes.filter((mode) => !mode.includes('immediate')) }))
+    const own = fc.constantFrom('insert into other values (1)', "select md5('a')")
+    const steps = (inner: fc.Arbitrary<Unit>) => fc.array(fc.oneof(inner, inner, own), { maxLength: 4 })
     const opening = fc.constantFrom('insert into invoice values (0)', 'select add_invoice()')
-    const property = fc.property(units, opening, units, async (earlier, open, later) => {
-      const run = (first: readonly string[], last: readonly string[]) => async () => [
-        await runUnits(earlier, false),
-        await interpret(first),
-        await runUnits(later, false),
-        await interpret(last),
-      ]
+    const property = fc.property(steps(unit), opening, steps(later), async (before, open, after) => {
+      const run = (first: readonly string[], last: readonly string[]) => async () => {
+        const seen: unknown[] = []
+        for (const step of [...before, ...first, ...after, ...last])
+          seen.push(...(await (typeof step === 'string' ? interpret([step]) : runUnits([step], false))))
+        return seen
+      }
       const join = () => route.service.join(run([open], ['insert into item values (30)']), { budgetMs: 30_000 })
       const expected = await observe(run([], []))
       expect(await observe(place === 'join' ? () => route.inTransaction(join) : join)).toEqual(expected)
@@ -176,6 +177,12 @@ describe('a trigger whose table both a callback and its inner transaction write'
     await expect(observe(() => inBranch(both('set local app.fee = 1')))).rejects.toThrow('in only one of the two')
     expect((await pool.query('table line')).rows).toEqual([])
   })
+})
+
+test('rows that were rolled back do not make a trigger wait for the callback', async () => {
+  const inner = (end: string) => ['begin', 'insert into line values (1)', end]
+  const statements = [...inner('rollback'), 'insert into other values (1)', ...inner('commit'), 'table total']
+  expect(await observe(() => inBranch([...inner('commit'), ...statements]))).toEqual([[2], [{ n: 2 }]])
 })
 
 test('an inner commit runs its triggers although the callback has called a function meanwhile', async () => {
