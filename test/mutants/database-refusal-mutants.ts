@@ -265,8 +265,8 @@ export const databaseRefusalMutants: readonly Mutant[] = [
   {
     fault: 'database: the rows of an open inner transaction count as those of the callback',
     package: 'postgres',
-    code: '!hasTransaction && this.#outerScopes.has(scope)',
-    replacement: 'this.#outerScopes.has(scope)',
+    code: 'this.#hasScopeWritten ||= scope !== wholeBranch',
+    replacement: '',
     caughtBy: [inFile('test/processes/differential/postponed-work', 'has called a function meanwhile')],
   },
 ]
