@@ -1,10 +1,12 @@
 // Divides the cases between the check of a release candidate and the long run.
 
+import { spawnSync } from 'node:child_process'
+import { previousCommit } from '../../../test/compatibility/data/released-sources.ts'
 import { expandFamilies } from '../../../test/hosts/all-scenarios.ts'
 import { nodeLines } from '../../servers/node-versions.ts'
 import { testsOfPatches } from '../../test-runner/node-patches.ts'
 import { isTimed, setOf, type TestSet, testFiles, testSets } from '../../test-runner/test-sets.ts'
-import { subjects } from '../previous/subjects.ts'
+import { recipesFolder, subjects } from '../previous/subjects.ts'
 import type { Case, Command } from './case.ts'
 import { countPath, countRuns, countScenario, countStates } from './counts.ts'
 import type { Tree } from './fingerprint.ts'
@@ -121,10 +123,17 @@ function slowFiles(tree: Tree): { readonly candidate: readonly string[]; readonl
   return { candidate, long }
 }
 
-/** The examples and the manual of the previous release. Their tests lie in its commit, so each case is a subject. */
+/** The test files of the previous release's recipes. A clone that lacks its commit gets the whole subject instead. */
+function previousRecipes(): string[] {
+  const { stdout } = spawnSync('git', ['ls-tree', '--name-only', previousCommit, recipesFolder], { encoding: 'utf8' })
+  return stdout.match(/^.*\.test\.ts$/gm) ?? ['recipes']
+}
+
+/** The examples and the manual of the previous release. A case is a subject, or one file of the recipes. */
 function previous(tree: Tree): Case[] {
   const harness = [...tree.keys()].filter((path) => path.startsWith('infra/release/previous/'))
-  return Object.keys(subjects).map((name) => ({
+  const names = Object.keys(subjects).flatMap((name) => (name === 'recipes' ? previousRecipes() : name))
+  return names.map((name) => ({
     part: 'previous',
     name,
     entries: [

@@ -1,6 +1,6 @@
 /**
  * Checks that the examples of the previous release, and the code of its manual, run on the package of this clone:
- * `npm run test:previous -- [SUBJECT ...] [--only PATH] [--keep]`.
+ * `npm run test:previous -- [SUBJECT | RECIPE_FILE ...] [--only PATH] [--keep]`.
  */
 import { spawnSync } from 'node:child_process'
 import { cpSync, globSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
@@ -13,7 +13,7 @@ import { checkResults, findMissingSteps, type TestResult } from './check-results
 import { checkTypes } from './check-types.ts'
 import { exceptions } from './exceptions.ts'
 import { createProject, root } from './project.ts'
-import { type Subject, subjects } from './subjects.ts'
+import { recipesFolder, type Subject, subjects } from './subjects.ts'
 
 const namesFile = 'test/repository/public-names.txt'
 
@@ -32,7 +32,7 @@ function runTests(project: string, files: readonly string[]): TestResult[] {
     globalSetup: './infra/test-runner/setup.ts',
     setupFiles: ['./infra/test-runner/wait-timeout.ts'],
     reporters: ['default', './reporter.ts'],
-    maxWorkers: availableParallelism(),
+    maxWorkers: 2 * availableParallelism(), // these tests mostly wait
     testTimeout: 540_000,
     hookTimeout: 540_000,
     expect: { poll: { timeout: 60_000 } },
@@ -58,8 +58,11 @@ const { values, positionals } = parseArgs({
   options: { only: { type: 'string', multiple: true }, keep: { type: 'boolean' } },
 })
 const names = Object.keys(subjects) as Subject[]
-const chosen = names.filter((name) => positionals.length === 0 || positionals.includes(name))
-if (chosen.length < positionals.length) throw new Error(`The subjects are ${names.join(', ')}.`)
+/** Each of these gets its own result, so that the release check repeats only those that have failed. */
+const recipeFiles = positionals.filter((name) => name.startsWith(recipesFolder))
+const named = new Set(positionals.map((name) => (recipeFiles.includes(name) ? 'recipes' : name)))
+const chosen = names.filter((name) => named.size === 0 || named.has(name))
+if (chosen.length < named.size) throw new Error(`The subjects are ${names.join(', ')}.`)
 
 const project = mkdtempSync(join(tmpdir(), 'verdict-previous-'))
 if (values.keep) console.log(`The project is kept in ${project}.`)
@@ -69,14 +72,23 @@ createProject(project)
 
 const lines = findMissingSteps(exceptions, readFileSync(join(root, 'CHANGELOG.md'), 'utf8'), manifest.version)
 let hasPassed = lines.length === 0
-for (const subject of chosen) {
-  const results = check(subject, project, values.only ?? [''])
+
+function report(name: string, subject: Subject, results: readonly TestResult[]): void {
+  const isWhole = name === subject && values.only === undefined
   const expected = exceptions.filter(
-    (one) => one.subject === subject && (values.only === undefined || results.some(({ file }) => file === one.file)),
+    (one) => one.subject === subject && (isWhole || results.some(({ file }) => file === one.file)),
   )
   const { passed, skipped, problems } = checkResults(results, expected)
-  lines.push(...problems, `${subject}: ${passed} passed, ${problems.length} failed, ${skipped} skipped`)
+  lines.push(...problems, `${name}: ${passed} passed, ${problems.length} failed, ${skipped} skipped`)
   hasPassed &&= passed > 0 && problems.length === 0
+}
+
+for (const subject of chosen) {
+  const files = subject === 'recipes' ? recipeFiles : []
+  const results = check(subject, project, files.length > 0 ? files : (values.only ?? ['']))
+  if (files.length === 0) report(subject, subject, results)
+  const byFile = Map.groupBy(results, ({ file }) => file)
+  for (const file of files) report(file, subject, byFile.get(file) ?? [])
 }
 console.log(lines.join('\n'))
 process.exitCode = hasPassed ? 0 : 1
