@@ -26,6 +26,7 @@ import { runCommand } from '../../../infra/release/check/run-command.ts'
 import { shareMachine } from '../../../infra/release/check/share-machine.ts'
 import { formatTable, haveAllPassed, type Row, statusOf } from '../../../infra/release/check/table.ts'
 import { isTimed, testFiles } from '../../../infra/test-runner/test-sets.ts'
+import { hasCommit, previousCommit } from '../../compatibility/data/released-sources.ts'
 import { expandFamilies } from '../../hosts/all-scenarios.ts'
 
 const good: Attempt = {
@@ -290,7 +291,12 @@ test('the two checks together run each test that CI leaves out once', () => {
 })
 
 test("the candidate's check runs the examples and the manual of the previous release", () => {
-  expect(argsOf(candidate, 'previous')).toEqual(['names', 'types', 'examples', 'recipes'])
+  const [names, types, examples, ...recipes] = argsOf(candidate, 'previous')
+  expect([names, types, examples]).toEqual(['names', 'types', 'examples'])
+  // A clone that lacks the release's commit cannot list its recipes.
+  if (!hasCommit(previousCommit)) return expect(recipes).toEqual(['recipes'])
+  expect(recipes.length).toBeGreaterThan(20)
+  expect(recipes).toContain('test/processes/recipes/outbox.slow.test.ts')
 })
 
 test.each(['26', 'latest'])("the README's commands and the patches run on Node %s", (line) => {
