@@ -23,6 +23,7 @@ export async function addNodeImage(buildah: Buildah, npmRegistry: string): Promi
   await buildah.run('add', container, dirname(commands), '/usr/local')
   const variables = [
     'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+    'OPENSSL_CONF=/usr/local/ssl/openssl.cnf', // the built-in path is in the clone, which the user node may not enter
     'npm_config_offline=true',
     `npm_config_registry=${npmRegistry}`, // npm finds a cached package by its address
   ]
