@@ -147,7 +147,9 @@ export class ControlPlane implements AsyncDisposable {
         }
         text(response).then(read).then(resolve, reject)
       })
-      sent.on('error', reject).end(content)
+      // The server may close an idle connection just when it is used again.
+      sent.on('error', (error) => (sent.reusedSocket ? resolve(this.api<Reply>(method, path, body)) : reject(error)))
+      sent.end(content)
     })
   }
 
