@@ -56,7 +56,8 @@ export const exceptions: readonly Exception[] = [
  * they would hide most recipes, so the check applies the upgrade step to them instead.
  */
 export const missingCallers: Readonly<Record<string, readonly string[]>> = {
-  'docs/guides/{call-chains,nestjs,sentry-and-datadog,testing,typed-operations}.md': ['orders'],
+  'docs/guides/{call-chains,nestjs,sentry-and-datadog,testing}.md': ['orders'],
+  'docs/guides/typed-operations.md': ['embedded', 'orders'],
   'docs/guides/{outbox,schedules}.md': [],
   'examples/outbox/{books,orders}.ts': [],
   'examples/express-and-nestjs/shop/{email.patch,orders/app.module.ts}': [],

@@ -47,6 +47,15 @@ async function expectSold({ system, round, fault, replies }: Result, sold: numbe
   if (fault !== 'abort') expect(sold).toBe(1)
 }
 
+/** A service of the guide, which also lets `embedded` call it. */
+const calledService = (marker: string) => ({
+  code: block('docs/guides/typed-operations.md', marker).replace(
+    "callers: ['orders']",
+    "callers: ['embedded', 'orders']",
+  ),
+  ready: /is ready/,
+})
+
 const running = testRecipes(
   {
     databases: {
@@ -55,8 +64,8 @@ const running = testRecipes(
       payments: { schema: 'create table charges (account text primary key, cents int)' },
     },
     services: {
-      stock: { code: block('docs/guides/typed-operations.md', '// stock.ts'), ready: /is ready/ },
-      inventory: { code: block('docs/guides/typed-operations.md', '// inventory.ts'), ready: /is ready/ },
+      stock: calledService('// stock.ts'),
+      inventory: calledService('// inventory.ts'),
       payments: { code: payments },
       orders: { code: orders },
       embedded: { code: embedded },
