@@ -48,11 +48,8 @@ async function expectSold({ system, round, fault, replies }: Result, sold: numbe
 }
 
 /** A service of the guide, which also lets `embedded` call it. */
-const calledService = (marker: string) => ({
-  code: block('docs/guides/typed-operations.md', marker).replace(
-    "callers: ['orders']",
-    "callers: ['embedded', 'orders']",
-  ),
+const calledService = (code: string) => ({
+  code: code.replace("callers: ['orders']", "callers: ['embedded', 'orders']"),
   ready: /is ready/,
 })
 
@@ -64,8 +61,8 @@ const running = testRecipes(
       payments: { schema: 'create table charges (account text primary key, cents int)' },
     },
     services: {
-      stock: calledService('// stock.ts'),
-      inventory: calledService('// inventory.ts'),
+      stock: calledService(block('docs/guides/typed-operations.md', '// stock.ts')),
+      inventory: calledService(block('docs/guides/typed-operations.md', '// inventory.ts')),
       payments: { code: payments },
       orders: { code: orders },
       embedded: { code: embedded },
