@@ -67,7 +67,7 @@ export const missingCallers: Readonly<Record<string, readonly string[]>> = {
   'test/processes/install/test-runners.slow.test.ts': ['orders'],
   'test/processes/readme/card-service.ts': ['cards', 'checkout', 'shop'],
   'test/processes/readme/existing-service.slow.test.ts': [],
-  'test/processes/readme/transactions/{inventory,stock}.ts': ['orders'],
+  'test/processes/readme/transactions/{inventory,stock}.ts': ['embedded', 'orders'],
   'test/processes/recipes/{errors-and-retries,pg-boss,schedules,service-life}.slow.test.ts': [],
   'test/processes/recipes/isolation.slow.test.ts': ['bank'],
   'test/processes/recipes/{lease-holders,locks}.slow.test.ts': ['restock', 'scripts', 'worker'],
