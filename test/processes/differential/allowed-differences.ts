@@ -265,6 +265,13 @@ export function mayWaitForItself(program: Program, traits: Traits): boolean {
   )
 }
 
+/** Whether the program is a callback that sends no statement and makes no call, so that its late queries are rejected. */
+export function onlyStartsWork({ location, isTwoPhase, returnsQuery, strands }: Program): boolean {
+  const awaited = everyStep(strands.flat().filter(({ kind }) => kind !== 'late'))
+  const hasWork = awaited.some((step) => step.kind === 'call' || isStatement(step))
+  return location === 'callback' && !isTwoPhase && !returnsQuery && !hasWork
+}
+
 /** Whether MySQL's read view may be too old for this read, so that Verdict must add a lock to it or refuse it. */
 function needsLockedRead({ step, around, earlier }: Site, program: Program, { isPostgres }: Traits): boolean {
   const transaction = around.find(isTransaction)

@@ -67,6 +67,8 @@ export class Interpreter {
   readonly notified: number[] = []
   /** The ids of the steps, in the order in which they completed. */
   readonly completed: number[] = []
+  /** The errors of inner transactions and late queries. */
+  readonly ignoredErrors: string[] = []
   readonly #program: Program
   readonly #environment: Environment
   readonly #isPostgres: boolean
@@ -155,6 +157,7 @@ export class Interpreter {
       // The loser of a race must report the conflict, so that its transaction aborts.
       if (isBug(error) || (this.#environment.racer && !(error instanceof PlannedError))) throw error
       if (this.#isSerial) this.notified.length = notifiedBefore
+      this.ignoredErrors.push(String(error))
       return error instanceof PlannedError ? 'thrown' : 'failed'
     }
   }
@@ -281,7 +284,7 @@ export class Interpreter {
       const write = (): Promise<void> => this.#runInner(step, scope, library.pool)
       if (reached === undefined) return write()
       const writing = reached(step.variant as Variant<'late'>).then(write)
-      return void this.#late.push(writing.catch(() => undefined))
+      return void this.#late.push(writing.catch((error) => this.ignoredErrors.push(String(error))))
     },
 
     lock: async (step, scope) => {

@@ -25,7 +25,7 @@ const abort = { code: 'transaction-aborted', reason: { code: 'not-serializable' 
 
 /** A subject whose pool reads another value than its branch, and whose unguarded race would not overdraw. */
 function subjectOf(run: Partial<BranchRun & RaceRun>): Subject {
-  const seen = { results: {}, effects: [], layerCalls: [], warnings: [], completed: [], endings: [] }
+  const seen = { results: {}, effects: [], layerCalls: [], warnings: [], completed: [], ignoredErrors: [], endings: [] }
   const { endings, ...ofBranch } = { ...seen, outcome: 'committed' as const, error: undefined, ...run }
   return {
     traits,
@@ -105,6 +105,27 @@ test.each<[string, BranchRun['results'], string[]]>([
   expect(await check(effects)).not.toBe('not atomic')
   for (const at of effects.keys()) expect(await check(effects.toSpliced(at, 1))).toBe('not atomic')
   for (const id of [1, 2, 3, 4, 5]) expect(await check([...effects, `note ${id}`])).toBe('not atomic')
+})
+
+test.each<[string, string[], Finding]>([
+  ['callback, pool at read-committed: late.afterVote(note)', [], 'refused'],
+  ['callback, pool at read-committed: late.afterVote(note)', ['note 2'], 'not atomic'],
+  ['callback, pool at read-committed: late.afterVote(note) read0', [], 'needless refusal'],
+  ['callback, pool at read-committed: late.afterVote(note) call', ['call 3'], 'needless refusal'],
+  ['callback, pool at read-committed, two-phase: late.afterVote(note)', ['call 0'], 'needless refusal'],
+  ['operation, pool at read-committed: late.afterVote(note)', [], 'needless refusal'],
+])(
+  'a late query that is rejected for lack of work in "%s", with the effects %j, is "%s"',
+  async (text, effects, finding) => {
+    const ignoredErrors = ['NoSessionError: A transaction ended without any work']
+    expect(await checkProgram(subjectOf({ effects, ignoredErrors }), parse(text))).toMatchObject({ finding })
+  },
+)
+
+test('a late query that fails for another reason is a wrong result', async () => {
+  const program = parse('callback, pool at read-committed: late.afterVote(note)')
+  const subject = subjectOf({ ignoredErrors: ['Error: The connection was closed'] })
+  expect(await checkProgram(subject, program)).toMatchObject({ finding: 'wrong result' })
 })
 
 test('a warning excuses neither a wrong value nor a dropped afterCommit callback', async () => {
