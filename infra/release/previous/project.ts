@@ -43,6 +43,10 @@ export function createProject(folder: string): void {
   edit('test/processes/readme/*.ts', (text) => text.replaceAll(workspaceImport, ''))
   for (const [pattern, callers] of Object.entries(missingCallers))
     edit(pattern, (text) => text.replace(beforeOperations, `callers: ${JSON.stringify(callers)}, `))
+  // The import of a `server.js` ends before its port is open, so the test must wait for the server's own line.
+  edit('test/processes/recipes/web-examples.slow.test.ts', (text) =>
+    text.replace("console.log('listens')`", "$&, ...(path.endsWith('server.js') && { ready: /\\w listens/ })"),
+  )
   edit('packages/cli/src/main.ts', () => "import '../../../test/node_modules/verdict/dist/bin.cjs'\n")
   // The result has the form that the previous release's tests expect.
   edit('infra/release/pack.ts', () => `export const pack = () => new Map([['verdict', ${JSON.stringify(tarball)}]])\n`)

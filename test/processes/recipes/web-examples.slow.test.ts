@@ -25,7 +25,11 @@ function compile(example: string): (path: string) => ServiceOptions {
   symlinkSync(join(source, 'node_modules'), join(folder.path, 'node_modules'))
   const tsc = join(source, 'node_modules/typescript/bin/tsc')
   execFileSync(process.execPath, [tsc, '--noCheck', '--outDir', folder.path], { cwd: source })
-  return (path) => ({ code: `await import(${JSON.stringify(join(folder.path, path))}); console.log('listens')` })
+  // A `server.js` reports its own start, because its import ends before its port is open.
+  return (path) => ({
+    code: `await import(${JSON.stringify(join(folder.path, path))}); console.log('listens')`,
+    ...(path.endsWith('server.js') && { ready: /\w listens/ }),
+  })
 }
 
 describe('call-chain', () => {
