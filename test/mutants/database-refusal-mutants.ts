@@ -235,7 +235,7 @@ export const databaseRefusalMutants: readonly Mutant[] = [
   {
     fault: 'database: an inner commit runs the deferred triggers of the callback',
     package: 'postgres',
-    code: 'wanted.filter(({ qualified }) => !queued.has(qualified))',
+    code: 'wanted.filter((one) => !isOfOuter(one))',
     replacement: 'wanted',
     caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the callback around them alone')],
   },
@@ -249,7 +249,7 @@ export const databaseRefusalMutants: readonly Mutant[] = [
   {
     fault: 'database: a trigger that has run waits after any write of the callback',
     package: 'postgres',
-    code: 'before.get(name) !== now',
+    code: 'sum !== this.#changes.get(name)',
     replacement: 'true',
     caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the callback around them alone')],
   },
@@ -265,8 +265,40 @@ export const databaseRefusalMutants: readonly Mutant[] = [
   {
     fault: 'database: the rows of an open inner transaction count as those of the callback',
     package: 'postgres',
-    code: 'this.#hasScopeWritten ||= scope !== wholeBranch',
-    replacement: '',
+    code: 'this.#writer !== scope) void this.#findWork()',
+    replacement: 'this.#writer !== scope) void 0',
     caughtBy: [inFile('test/processes/differential/postponed-work', 'has called a function meanwhile')],
+  },
+  {
+    fault: 'database: a deferred trigger runs inside the trigger that has fired it',
+    package: 'postgres',
+    code: 'return first.length > 0 ? first : triggers',
+    replacement: 'return triggers',
+    caughtBy: [
+      inFile('test/processes/differential/postponed-work', 'in a callback have the same results as on the pool'),
+    ],
+  },
+  {
+    fault: 'database: a trigger that has run stays immediate',
+    package: 'postgres',
+    code: "await setModes(due, 'deferred')",
+    replacement: '',
+    caughtBy: [
+      inFile('test/processes/differential/postponed-work', 'in a callback have the same results as on the pool'),
+    ],
+  },
+  {
+    fault: 'database: a hidden chain of deferred triggers commits',
+    package: 'postgres',
+    code: 'throw this.#shared.report(chainedTriggers)',
+    replacement: 'void 0',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'if the same commit runs both')],
+  },
+  {
+    fault: 'database: the trigger of a callback gets the settings of an inner transaction',
+    package: 'postgres',
+    code: '!(await postponed.waitsWithoutSettings())',
+    replacement: 'true',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'the callback, after an inner transaction')],
   },
 ]

@@ -38,6 +38,25 @@ await pool.query(`
   end $$;
   create constraint trigger sum_items after insert on invoice initially deferred for each row execute function sum_items();
   create function add_invoice() returns void language sql as $$ insert into invoice values (0) $$;
+  create table sale (n int); create table hidden_sale (n int); create table bill (id serial); create table charge (bill int);
+  create function sum_charges() returns trigger language plpgsql as $$ begin
+    update total set n = 2 * n + (select count(*) from charge where bill = new.id); return null;
+  end $$;
+  create constraint trigger sum_charges after insert on bill initially deferred for each row execute function sum_charges();
+  create function sell() returns trigger language plpgsql as $$ begin
+    insert into bill default values; insert into charge values (currval('bill_id_seq')); return null;
+  end $$;
+  create constraint trigger sell after insert on sale initially deferred for each row execute function sell();
+  create function add_bill() returns void language sql as $$ insert into bill default values; insert into charge values (currval('bill_id_seq')) $$;
+  create function sell_hidden() returns trigger language plpgsql as $$ begin perform add_bill(); return null; end $$;
+  create constraint trigger sell_hidden after insert on hidden_sale initially deferred for each row execute function sell_hidden();
+  create table folder (id int primary key); create table page (folder int references folder on delete cascade);
+  create constraint trigger page_deleted after delete on page initially deferred for each row execute function audit();
+  create table signed (n int); create table signature (fee text);
+  create function sign() returns trigger language plpgsql as $$ begin
+    insert into signature values (coalesce(current_setting('app.fee', true), '')); return null;
+  end $$;
+  create constraint trigger sign after insert on signed initially deferred for each row execute function sign();
   create function book() returns void language plpgsql as $$ begin
     create temp table if not exists of_function (n int) on commit drop;
     insert into of_function values (1);
@@ -61,6 +80,13 @@ const constructs = {
   singleWrite: ['insert into line values (1)'],
   triggerBelowFunction: ['select add_line(true)'],
   triggerBelowTrigger: ['insert into receipt values (1)'],
+  triggerBeforeItsRows: ['insert into sale values (1)'],
+  hiddenTriggerBeforeItsRows: ['insert into hidden_sale values (1)'],
+  bothTablesOfChain: ['insert into sale values (1)', 'insert into bill default values'],
+  triggersInOrder: ['insert into bill default values', 'insert into line values (1)'],
+  triggersInOtherOrder: ['insert into line values (1)', 'insert into bill default values'],
+  cascade: ['set local app.fee = 1000', 'delete from folder where id = 1'],
+  cascadeWithoutRows: ['set local app.fee = 1000', 'delete from folder where id = 404'],
   immediateTrigger: ['insert into late values (1)', 'select n from total'],
   triggerWithSetting: ['set local app.fee = 10', 'insert into audited values (1)'],
   triggerWithOtherSetting: ['set local app.fee = 100', 'insert into audited values (1)'],
@@ -109,7 +135,8 @@ async function runUnits(units: readonly Unit[], isRoute: boolean): Promise<unkno
 
 async function observe(run: () => Promise<unknown>): Promise<unknown> {
   await pool.query(`drop table if exists kept; delete from total; insert into total values (0);
-    delete from line; delete from seat; delete from child; delete from invoice; delete from item`)
+    delete from line; delete from seat; delete from child; delete from invoice; delete from item; delete from signature;
+    insert into folder values (1) on conflict do nothing; insert into page select 1 where not exists (table page)`)
   const seen = await run()
   await inProcess.idle()
   return [seen, (await pool.query('table total')).rows]
@@ -179,10 +206,63 @@ describe('a trigger whose table both a callback and its inner transaction write'
   })
 })
 
+const inner = (...statements: string[]): string[] => ['begin', ...statements, 'commit']
+const fee = (amount: number): string => `set local app.fee = ${amount}`
+
+describe('a trigger sees only the settings of the code that has fired it', () => {
+  const sign = 'insert into signed values (1)'
+  const unrelated = inner(fee(7), 'insert into other values (1)')
+
+  test.for<[string, string[], string[]]>([
+    ['the callback, before an inner transaction', [sign, ...unrelated], ['']],
+    ['the callback, after an inner transaction', [...unrelated, sign], ['']],
+    ['a callback with a setting', [fee(1), sign, ...unrelated], ['1']],
+    [
+      'a callback with a setting, and an inner transaction with a function',
+      [fee(1), sign, ...inner('insert into signed values (abs(1))')],
+      ['1', '1'],
+    ],
+    [
+      'an inner transaction that changes only a timeout',
+      [fee(1), sign, ...inner("set local lock_timeout = '1s'", sign)],
+      ['1', '1'],
+    ],
+    [
+      'an inner transaction whose trigger the callback has deferred',
+      ['set constraints all deferred', 'insert into line values (1)', ...inner(fee(7), sign)],
+      ['7'],
+    ],
+    [
+      'an inner transaction, while the callback and another one share a trigger',
+      ['insert into line values (1)', ...inner('insert into line values (2)'), ...inner(fee(7), sign)],
+      ['7'],
+    ],
+  ])('%s', async ([, statements, fees]) => {
+    await observe(() => inBranch(statements))
+    expect((await pool.query('table signature')).rows.map((row) => row.fee)).toEqual(fees)
+  })
+})
+
+describe('a trigger that writes the table of another one in a function', () => {
+  const both = ['insert into hidden_sale values (1)', 'insert into bill default values']
+
+  test('aborts the transaction if the same commit runs both', async () => {
+    await expect(observe(() => inBranch(inner(...both)))).rejects.toThrow('before the first one has finished')
+    expect((await pool.query('table total')).rows).toEqual([{ n: 0 }])
+  })
+
+  test.for([
+    inner(...both, 'set constraints sell_hidden immediate'),
+    ['set constraints all deferred', ...inner(...both)],
+  ])('has the result of the pool with the remedy: %s, %s', async (statements) => {
+    expect(await observe(() => inBranch(statements))).toEqual(await observe(() => interpret(inner(...both))))
+  })
+})
+
 test('rows that were rolled back do not make a trigger wait for the callback', async () => {
-  const inner = (end: string) => ['begin', 'insert into line values (1)', end]
-  const statements = [...inner('rollback'), 'insert into other values (1)', ...inner('commit'), 'table total']
-  expect(await observe(() => inBranch([...inner('commit'), ...statements]))).toEqual([[2], [{ n: 2 }]])
+  const line = (end: string) => ['begin', 'insert into line values (1)', end]
+  const statements = [...line('rollback'), 'insert into other values (1)', ...line('commit'), 'table total']
+  expect(await observe(() => inBranch([...line('commit'), ...statements]))).toEqual([[2], [{ n: 2 }]])
 })
 
 test('an inner commit runs its triggers although the callback has called a function meanwhile', async () => {
@@ -204,8 +284,6 @@ test('a join in a route keeps the triggers that it has deferred until its end', 
 })
 
 describe('a callback keeps until its end', () => {
-  const inner = ['begin', 'insert into other values (1)', 'commit']
-
   test('a trigger that it has deferred itself', async () => {
     const statements = ['set constraints all deferred', 'begin', 'insert into line values (1)', 'commit', 'table total']
     expect(await observe(() => inBranch(statements))).toEqual([[0], [{ n: 1 }]])
@@ -216,9 +294,13 @@ describe('a callback keeps until its end', () => {
   })
 
   test('its own temporary table', async () => {
-    expect(await inBranch(['create temp table cart on commit drop as select 7 as n', ...inner, 'table cart'])).toEqual([
-      7,
-    ])
+    expect(
+      await inBranch([
+        'create temp table cart on commit drop as select 7 as n',
+        ...inner('insert into other values (1)'),
+        'table cart',
+      ]),
+    ).toEqual([7])
   })
 })
 
