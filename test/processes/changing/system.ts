@@ -138,7 +138,7 @@ export class System implements AsyncDisposable {
   }
 
   async startLoad(): Promise<void> {
-    this.#client = await connect({ servers: this.#natsUrl, owner: 'shop' })
+    this.#client = await connect({ servers: this.#natsUrl, owner: 'teller' })
     this.load.start(this.#client)
   }
 
