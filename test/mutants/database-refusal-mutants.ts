@@ -235,7 +235,7 @@ export const databaseRefusalMutants: readonly Mutant[] = [
   {
     fault: 'database: an inner commit runs the deferred triggers of the callback',
     package: 'postgres',
-    code: 'wanted.filter((one) => !isOfOuter(one))',
+    code: 'wanted.filter((one) => !isOfOther(one))',
     replacement: 'wanted',
     caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the callback around them alone')],
   },
@@ -270,13 +270,27 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     caughtBy: [inFile('test/processes/differential/postponed-work', 'has called a function meanwhile')],
   },
   {
-    fault: 'database: a deferred trigger runs inside the trigger that has fired it',
+    fault: 'database: a deferred trigger without new rows runs inside the trigger that fires it',
     package: 'postgres',
-    code: 'return first.length > 0 ? first : triggers',
-    replacement: 'return triggers',
+    code: 'this.#scopesOf(one.qualified).length > 0 &&',
+    replacement: '!fired.has(one.qualified) &&',
     caughtBy: [
       inFile('test/processes/differential/postponed-work', 'in a callback have the same results as on the pool'),
     ],
+  },
+  {
+    fault: 'database: a join runs a deferred trigger without the settings of its inner transaction',
+    package: 'postgres',
+    code: 'one !== scope && this.#pendingOf(one).hasSettings',
+    replacement: 'false',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'whose trigger a join has deferred')],
+  },
+  {
+    fault: 'database: a deferred trigger that waits for the vote misses the settings of its inner transaction',
+    package: 'postgres',
+    code: 'localSettings.reapply()',
+    replacement: 'void 0',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'whose trigger the callback has deferred')],
   },
   {
     fault: 'database: a trigger that has run stays immediate',
@@ -288,9 +302,9 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'database: a hidden chain of deferred triggers commits',
+    fault: 'database: a deferred trigger sees half of the work of another one',
     package: 'postgres',
-    code: 'throw this.#shared.report(chainedTriggers)',
+    code: 'throw this.#shared.report(chainedTriggers(first, second))',
     replacement: 'void 0',
     caughtBy: [inFile('test/processes/differential/postponed-work', 'if the same commit runs both')],
   },

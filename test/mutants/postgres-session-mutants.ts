@@ -217,12 +217,6 @@ export const postgresSessionMutants: readonly Mutant[] = [
     "a local setting > whose name is computed is refused once another statement follows: select enter_any('is_admin')",
   ),
   rule(
-    'a deferred trigger does not see the settings of its inner transaction',
-    'this.localSettings.beforeVote()',
-    '',
-    'a local setting > still applies to the deferred triggers of its transaction',
-  ),
-  rule(
     'an advisory lock ends before the outcome',
     'if (this.#mayHoldLocks && !this.#shared.hasEnded) this.#copyLocks()',
     '',

@@ -82,7 +82,11 @@ const constructs = {
   triggerBelowTrigger: ['insert into receipt values (1)'],
   triggerBeforeItsRows: ['insert into sale values (1)'],
   hiddenTriggerBeforeItsRows: ['insert into hidden_sale values (1)'],
-  bothTablesOfChain: ['insert into sale values (1)', 'insert into bill default values'],
+  triggerAfterTheTableThatItWrites: [
+    'insert into line values (1)',
+    'insert into bill default values',
+    'insert into receipt values (1)',
+  ],
   triggersInOrder: ['insert into bill default values', 'insert into line values (1)'],
   triggersInOtherOrder: ['insert into line values (1)', 'insert into bill default values'],
   cascade: ['set local app.fee = 1000', 'delete from folder where id = 1'],
@@ -241,21 +245,25 @@ describe('a trigger sees only the settings of the code that has fired it', () =>
     await observe(() => inBranch(statements))
     expect((await pool.query('table signature')).rows.map((row) => row.fee)).toEqual(fees)
   })
+
+  test('an inner transaction whose trigger a join has deferred', async () => {
+    const code = () => interpret(['set constraints all deferred', ...inner(fee(7), sign)])
+    await observe(() => route.inTransaction(() => route.service.join(code)))
+    expect((await pool.query('table signature')).rows).toEqual([{ fee: '7' }])
+  })
 })
 
-describe('a trigger that writes the table of another one in a function', () => {
-  const both = ['insert into hidden_sale values (1)', 'insert into bill default values']
+describe('a trigger that fires another one before it has finished', () => {
+  const both = ['insert into sale values (1)', 'insert into bill default values']
 
   test('aborts the transaction if the same commit runs both', async () => {
-    await expect(observe(() => inBranch(inner(...both)))).rejects.toThrow('before the first one has finished')
+    await expect(observe(() => inBranch(inner(...both)))).rejects.toThrow('Send SET CONSTRAINTS public.sell IMMEDIATE')
     expect((await pool.query('table total')).rows).toEqual([{ n: 0 }])
   })
 
-  test.for([
-    inner(...both, 'set constraints sell_hidden immediate'),
-    ['set constraints all deferred', ...inner(...both)],
-  ])('has the result of the pool with the remedy: %s, %s', async (statements) => {
-    expect(await observe(() => inBranch(statements))).toEqual(await observe(() => interpret(inner(...both))))
+  test('has the result of the pool with that remedy', async () => {
+    const remedied = inner(...both, 'set constraints public.sell immediate')
+    expect(await observe(() => inBranch(remedied))).toEqual(await observe(() => interpret(inner(...both))))
   })
 })
 
