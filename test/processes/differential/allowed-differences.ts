@@ -265,7 +265,7 @@ export function mayWaitForItself(program: Program, traits: Traits): boolean {
   )
 }
 
-/** Whether the program is a callback that sends no statement and makes no call, so that its late queries are rejected. */
+/** Whether the program is a callback without statements or calls, so that its late queries are rejected. */
 export function onlyStartsWork({ location, isTwoPhase, returnsQuery, strands }: Program): boolean {
   const awaited = everyStep(strands.flat().filter(({ kind }) => kind !== 'late'))
   const hasWork = awaited.some((step) => step.kind === 'call' || isStatement(step))
