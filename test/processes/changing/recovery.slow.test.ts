@@ -103,9 +103,14 @@ table('a point-in-time recovery', recovery, [
   { title: 'to the marks of a snapshot balances the books', instead: { mark: markWithSnapshot } },
   { title: 'rolls back a branch that was prepared at the snapshot', instead: { mark: markInDoubt } },
   {
-    title: 'without the rollback keeps the branch prepared, and status names it',
+    title: 'without the rollback refuses transfers until the branch that status names is decided (R38)',
     instead: { mark: markInDoubt, rollBack: forgotten },
+    refuses: true,
     status: /restored and has no outcome for 1 transaction/,
+    async repair(_, system) {
+      const [id = ''] = /\bmain_\w+_teller_\w+/.exec(await system.verdict('group', 'reconcile', '--json')) ?? []
+      await system.verdict('txn', 'abort', id, '--by', 'ada', '--because', 'no database has committed it', '--yes')
+    },
   },
   { title: 'balances the books if the old servers still run', instead: { stopServers: forgotten } },
   {
