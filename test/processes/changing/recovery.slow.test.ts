@@ -109,7 +109,9 @@ table('a point-in-time recovery', recovery, [
     status: /restored and has no outcome for 1 transaction/,
     async repair(_, system) {
       const [id = ''] = /\bmain_\w+_teller_\w+/.exec(await system.verdict('group', 'reconcile', '--json')) ?? []
-      await system.verdict('txn', 'abort', id, '--by', 'ada', '--because', 'no database has committed it', '--yes')
+      const abort = () => system.verdict('txn', 'abort', id, '--by', 'ada', '--because', 'not committed', '--yes')
+      // The command is refused for two minutes, in which the services may still report an outcome.
+      await expect.poll(abort, { timeout: 180_000, interval: 5_000 }).toContain(id)
     },
   },
   { title: 'balances the books if the old servers still run', instead: { stopServers: forgotten } },
