@@ -478,9 +478,9 @@ export class Client {
         this.#record(error.id, 'committed', { startedAtMs, hazards: true })
         return true
       }
-      // A fickle client has submitted other calls before. The refusal claims that they have committed.
+      // A fickle or idle client has run the id with other calls, or with none. The refusal claims that it committed.
       const isReused = error instanceof ClientError && error.code === 'idempotency-key-reused'
-      if (isReused && idempotencyKey !== undefined && this.#workload.fickle > 0) {
+      if (isReused && idempotencyKey !== undefined && (this.#workload.fickle > 0 || this.#workload.idle > 0)) {
         this.#record(idempotencyKey, 'committed', { startedAtMs })
         return true
       }

@@ -3,7 +3,7 @@
  * The candidate's check replays each as its own case. Add a seed when the long run finds one, and never remove it.
  */
 export const failedSeeds: Readonly<Record<string, readonly number[]>> = {
-  'simulate-system': [68, 5_004_718, 6_000_065, 6_000_325, 7_230_928, 9_101_589, 9_108_978],
+  'simulate-system': [68, 5_004_718, 6_000_065, 6_000_325, 7_230_928, 9_101_589, 9_108_978, 979_993_284, 979_993_289],
   'simulate-mixes': [300_003, 90_427_523],
   'simulate-chains': [264, 417_880_518, 417_887_597],
   'simulate-bursts': [1_000_029, 8_800_022],
