@@ -13,7 +13,9 @@ export const failedSeeds: Readonly<Record<string, readonly number[]>> = {
   'simulate-raft': [51_000_376, 61_007_083],
   'simulate-paxos': [663_390_026],
   'simulate-forming': [585_256_223],
-  'differential-programs': [2_433, 3_247, 4_414, 32_000_055, 485_635_537, 507_794_765, 862_360_642, 976_546_219],
+  'differential-programs': [
+    2_433, 3_247, 4_414, 32_000_055, 485_635_537, 507_794_765, 589_407_605, 862_360_642, 976_546_219,
+  ],
   'differential-layers': [216_590_640, 397_135_130, 426_831_710],
   'differential-releases-postgres': [365_424_076, 731_099_464, 840_287_799],
   'differential-releases-mysql': [717_512_968, 717_512_998, 809_966_006, 906_910_818],

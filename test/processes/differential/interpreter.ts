@@ -59,6 +59,12 @@ export function isBug(error: unknown): boolean {
   return Boolean(error) && (messageOfBug.test(String(error)) || isBug(Object(error).cause))
 }
 
+/** Some libraries wrap the error of a query in one with their own message. */
+function withCauses(error: unknown): string {
+  const { cause } = Object(error)
+  return cause === undefined ? String(error) : `${String(error)}\n${withCauses(cause)}`
+}
+
 /** Runs one program once, and records what its code observes. */
 export class Interpreter {
   /** What each step has returned, by its id. A step that was not reached has no entry. */
@@ -157,7 +163,7 @@ export class Interpreter {
       // The loser of a race must report the conflict, so that its transaction aborts.
       if (isBug(error) || (this.#environment.racer && !(error instanceof PlannedError))) throw error
       if (this.#isSerial) this.notified.length = notifiedBefore
-      this.ignoredErrors.push(String(error))
+      this.ignoredErrors.push(withCauses(error))
       return error instanceof PlannedError ? 'thrown' : 'failed'
     }
   }
@@ -284,7 +290,7 @@ export class Interpreter {
       const write = (): Promise<void> => this.#runInner(step, scope, library.pool)
       if (reached === undefined) return write()
       const writing = reached(step.variant as Variant<'late'>).then(write)
-      return void this.#late.push(writing.catch((error) => this.ignoredErrors.push(String(error))))
+      return void this.#late.push(writing.catch((error) => this.ignoredErrors.push(withCauses(error))))
     },
 
     lock: async (step, scope) => {
