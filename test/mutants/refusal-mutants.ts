@@ -224,7 +224,7 @@ export const refusalMutants: readonly Mutant[] = [
     package: 'client',
     code: ", 'end', 'sendFile']",
     replacement: ", 'end']",
-    caughtBy: [inFile('packages/http/test/early-response', 'with sendFile')],
+    caughtBy: [inFile('packages/http/test/early-response', 'on a disk that answers only during the commit')],
   },
   {
     fault: 'a success follows the write of another service',

@@ -1,4 +1,5 @@
 /** A callback that answers its own request before the commit. */
+import fs from 'node:fs'
 import { createServer, type ServerResponse } from 'node:http'
 import { connect } from 'node:http2'
 import { Readable } from 'node:stream'
@@ -8,7 +9,7 @@ import { afterCommit, outside, type Transaction } from '@verdict/client'
 import { memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import express, { type Response } from 'express'
 import Fastify from 'fastify'
-import { afterAll, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, test, vi } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { startService } from '../../service/src/index.ts'
 import { AmbientStore } from '../../testing/test/ambient-store.ts'
@@ -80,6 +81,23 @@ describe('a success after a write aborts the transaction, and the client gets 50
       response.json('placed')
     }
     expect(await order(work)).toMatchObject(refused)
+  })
+
+  test('with sendFile on a disk that answers only during the commit', async () => {
+    const committing = Promise.withResolvers<void>()
+    const { stat } = fs
+    using _ = vi.spyOn(fs, 'stat').mockImplementation((...args) => void committing.promise.then(() => stat(...args)))
+    using hooks = new DisposableStack()
+    hooks.defer(() => delete store.on.ending)
+    const result = await order(async (response) => {
+      await write()
+      store.on.ending = () => {
+        committing.resolve()
+        return finished(response)
+      }
+      response.sendFile(import.meta.filename, { dotfiles: 'allow' })
+    })
+    expect(result).toMatchObject(refused)
   })
 
   test('with Fastify on HTTP/2', async () => {
