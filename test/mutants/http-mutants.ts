@@ -419,7 +419,7 @@ export const httpMutants: readonly Mutant[] = [
     package: 'participant',
     code: '  guardRequests()\n',
     replacement: '',
-    caughtBy: requests('a process that has never loaded verdict/http refuses a writing request'),
+    caughtBy: requests('a process that only serves refuses a writing request'),
   },
   {
     fault: 'H6: a server without a list of routes is accepted',
