@@ -131,8 +131,13 @@ export const mysqlClientMutants: readonly Mutant[] = [
   repeated('although it may have changed a variable', '!this.#hasSessionState && ', '', 'which a trigger may change'),
   repeated('with values that its first run has changed', 'readsSessionValue(text) || ', '', 'reads @@identity'),
   repeated('after it has inserted some of its rows', ' || inserts(text)', '', 'inserts several rows'),
-  repeated('out of order', 'isUndone && isLast', 'isUndone', 'behind a later statement'),
-  repeated('after its branch has ended', 'isLast && !this.#ended', 'isLast', 'after the end of its branch'),
+  repeated('out of order', 'isUndone && isLast', 'isUndone', 'that Verdict has sent on the connection'),
+  repeated(
+    'after its branch has ended',
+    'isLast && !this.#ended',
+    'isLast',
+    'for update is not repeated after the end of its branch',
+  ),
   repeated(
     'together with one that has succeeded',
     ' && !/;\\s*[^\\s;]/.test(text) && !hasOwnLimit',
