@@ -306,7 +306,10 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'throw this.#shared.report(chainedTriggers(first, second))',
     replacement: 'void 0',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'if the same commit runs both')],
+    caughtBy: [
+      inFile('test/processes/differential/postponed-work', 'if the same commit runs both'),
+      inFile('test/processes/differential/trigger-chains', 'have the result of the pool, or commit nothing'),
+    ],
   },
   {
     fault: 'database: the trigger of a callback gets the settings of an inner transaction',
