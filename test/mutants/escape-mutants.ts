@@ -59,7 +59,7 @@ export const escapeMutants: readonly Mutant[] = [
     package: 'context',
     code: 'asParser(() => refill',
     replacement: 'outside(() => refill',
-    caughtBy: incoming('parses a form gets all of its files'),
+    caughtBy: incoming('is announced in the transaction'),
   },
   {
     fault: 'a listener of a failed download leaves its transaction',

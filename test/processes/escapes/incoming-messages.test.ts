@@ -189,6 +189,21 @@ test('a transaction that parses a form gets all of its files', async () => {
   expect(seen).toEqual(sizes.map(() => true))
 })
 
+test('a file that waits in the parser until an earlier one is read is announced in the transaction', async () => {
+  const head = '--end\r\ncontent-disposition: form-data; name="rows"; filename="rows.csv"\r\n\r\n'
+  const seen: boolean[] = []
+  await verdict.transaction(async () => {
+    const form = busboy({ headers: { 'content-type': 'multipart/form-data; boundary=end' }, fileHwm: 10 })
+    form.on('file', (_name, file) => {
+      seen.push(inTransaction())
+      outside(() => setImmediate(() => file.resume()))
+    })
+    form.write(`${head}${'x'.repeat(100)}`)
+    await once(form.end(`\r\n${head}x\r\n--end--`), 'close')
+  })
+  expect(seen).toEqual([true, true])
+})
+
 test('a shared connection that has carried an upload keeps the context of its events', async () => {
   const { incoming } = await upload()
   const connection = incoming.pipe(new Duplex({ read() {}, write: (_piece, _, done) => done() }))
