@@ -36,7 +36,7 @@ export const guardMutants: readonly Mutant[] = [
     package: 'participant',
     code: ' || this.unit.heldQueries > 0',
     replacement: '',
-    caughtBy: leftRunning('a write that a read-only branch holds is not run if the writer aborts'),
+    caughtBy: leftRunning('although the client informs no reader'),
   },
   {
     fault: 'guard: a late write of a branch that has only read is dropped beside the commit',
@@ -71,14 +71,14 @@ export const guardMutants: readonly Mutant[] = [
     package: 'participant',
     code: "return unit.outcome === 'committed'",
     replacement: 'return unit.outcome !== undefined',
-    caughtBy: everywhere('code of aborted work never returns to the pool, in: job'),
+    caughtBy: leftRunning('also long after its budget'),
   },
   {
     fault: 'guard: code of an aborted callback leaves its transaction',
     package: 'client',
     code: 'outcome === undefined || hasAmbientDatabase()',
     replacement: 'outcome === undefined',
-    caughtBy: everywhere('code of aborted work never returns to the pool, in: callback'),
+    caughtBy: leftRunning('the timer of an aborted callback is refused, also an hour later'),
   },
   {
     fault: 'guard: an object that an aborted operation has saved is taken for stored',

@@ -53,6 +53,8 @@ afterEach(() => {
 })
 
 const write = () => inTimer(() => store.add('usage'))
+/** Without its old transaction, this would begin a new one, and commit. */
+const writeInJoin = () => inTimer(() => client.join(() => store.add('usage')))
 const readAndWrite = () => client.transaction((tx) => Promise.all([tx.on('prices').read(), tx.on('stock').take()]))
 
 test.each([
@@ -141,6 +143,21 @@ test('the timer of a deferred call that has failed is refused, also long after i
   expect(store.alone).toEqual([])
   vi.spyOn(systemClock, 'nowMs').mockReturnValue(systemClock.nowMs() + callBudgetMs + leftBehindMs)
   await expect(write()).rejects.toThrow()
+  await expect(writeInJoin()).rejects.toThrow()
+  expect(store.alone).toEqual([])
+})
+
+test('the timer of an aborted callback is refused, also an hour later', async () => {
+  collectWarnings()
+  const aborted = client.transaction(async (tx) => {
+    inTimer = AsyncLocalStorage.snapshot()
+    await store.add('tea')
+    tx.abort()
+  })
+  await expect(aborted).rejects.toMatchObject({ code: 'transaction-aborted' })
+  vi.spyOn(systemClock, 'nowMs').mockReturnValue(systemClock.nowMs() + 3_600_000)
+  await expect(write()).rejects.toThrow()
+  await expect(writeInJoin()).rejects.toThrow()
   expect(store.alone).toEqual([])
 })
 
@@ -162,6 +179,12 @@ test('a branch that has only read waits for the outcome if it holds a late write
   await transaction
   await Promise.all(writes)
   expect(store.alone).toEqual(['usage'])
+})
+
+test('a write that a read-only branch holds runs after the commit, although the client informs no reader', async () => {
+  vi.spyOn(InteractiveTransaction.prototype, 'sendOutcomeToReaders').mockReturnValue()
+  await writeBeforeOutcome(1, () => undefined).transaction
+  await expect.poll(() => store.alone).toEqual(['usage'])
 })
 
 test('a write that a read-only branch holds is not run if the writer aborts', async () => {

@@ -1,4 +1,5 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type MysqlSession, mysql } from '@verdict/mysql'
@@ -279,6 +280,8 @@ describe.skipIf(programs === undefined)('TLS to MySQL', () => {
     await useCertificate(foreign)
     const query = `ssl-mode=VERIFY_IDENTITY&ssl-ca=${foreign.ca}`
     await expect(protectionOf(mysql({ uri: urlWith(query) }))).rejects.toThrow('IP: 127.0.0.1 is not in')
+    const tunnel = poolOf({ uri: urlWith(query), stream: () => connect({ host: 'localhost', port: server.port }) })
+    await expect(protectionOf(mysql(tunnel))).rejects.toThrow('IP: 127.0.0.1 is not in')
     expect(await protectionOf(mysql({ uri: urlWith(query, { host: 'localhost' }) }))).toBe('verified')
   })
 
