@@ -405,14 +405,14 @@ export const httpMutants: readonly Mutant[] = [
     package: 'client',
     code: 'call.strictHttp ?? strictHttpToSend()',
     replacement: 'call.strictHttp',
-    caughtBy: requests('each call lists the origins of its callers'),
+    caughtBy: requests('the origins of its callers, which a service of 0.11.0 needs'),
   },
   {
     fault: 'H9: a delegation does not carry strictHttp',
     package: 'participant',
     code: 'strictHttpToSend(this.#strictHttp)',
     replacement: 'undefined',
-    caughtBy: requests('each call lists the origins of its callers'),
+    caughtBy: requests('the origins of its callers, which a service of 0.11.0 needs'),
   },
   {
     fault: 'H4: a process that only serves lets a writing request pass',
@@ -461,7 +461,7 @@ export const httpMutants: readonly Mutant[] = [
     package: 'context',
     code: ' || (mayWrite(method) && isStillRunning(calls))',
     replacement: '',
-    caughtBy: held('never arrives if its route makes it after the abort'),
+    caughtBy: held('its transaction aborts, with any client, timing and outcome'),
   },
   {
     fault: 'H12: the callback cannot wait for a request of tx.local',

@@ -81,14 +81,14 @@ export const ownBranchMutants: readonly Mutant[] = [
     package: 'client',
     code: 'return this.#state.context.world.clock.nowMs() >= this.#refuseUntilMs',
     replacement: 'return this.#state.branches.rollbackReason !== undefined',
-    caughtBy: [test('http/requests', 'a poller of an aborted callback is refused with the remedy')],
+    caughtBy: [test('http/requests', 'is refused with the remedy, and may only read after a minute')],
   },
   {
     fault: 'what an aborted function left behind commits by itself',
     package: 'client',
     code: '#refuseUntilMs = Math.max(context.world.clock.nowMs(), plan.endsAtMs) + leftBehindMs',
     replacement: '#refuseUntilMs = context.world.clock.nowMs()',
-    caughtBy: [test('http/requests', 'a poller of an aborted callback is refused with the remedy')],
+    caughtBy: [test('http/requests', 'is refused with the remedy, and may only read after a minute')],
   },
   {
     fault: 'what an operation left behind commits by itself while the outcome is open',

@@ -123,7 +123,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a client inherits a tenant despite its reset',
     'shared.check(inheritedAfterReset)',
     'return',
-    'a pool of pg with custom code > that resets each client, and gives only some a tenant > gives no client the tenant of another after reset all and select',
+    'is also refused if the reset came before all settings of the branch',
   ),
   rule(
     'a statement commits after its query_timeout',

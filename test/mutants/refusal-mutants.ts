@@ -14,7 +14,7 @@ export const refusalMutants: readonly Mutant[] = [
     package: 'protocol',
     code: ' && !unknown.some(([name]) => /key|token/i.test(name))',
     replacement: '',
-    caughtBy: [inFile('packages/testing/test/refusals', 'dedupeKey')],
+    caughtBy: [inFile('packages/testing/test/refusals', '{"dedupeKey":"one","logger":{}}')],
   },
   {
     fault: 'MariaDB prepares after a shared lock',
@@ -126,7 +126,9 @@ export const refusalMutants: readonly Mutant[] = [
     package: 'nestjs',
     code: 'return refusal === undefined ?',
     replacement: 'return true ?',
-    caughtBy: [inFile('packages/nestjs/test/messages', 'also from a client that is no provider')],
+    caughtBy: [
+      inFile('packages/nestjs/test/messages', 'a message of the callback is not sent, and aborts the transaction'),
+    ],
   },
   {
     fault: 'a failed GraphQL mutation commits',

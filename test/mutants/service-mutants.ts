@@ -192,7 +192,7 @@ export const serviceMutants: readonly Mutant[] = [
     package: 'mysql',
     code: 'this.#isTied = isMariaDb',
     replacement: 'if (isMariaDb) connection.reset()',
-    caughtBy: [conformance('mariadb', 'session state does not outlive its branch, however that ends')],
+    caughtBy: [conformance('mariadb', 'a waiter names a prepared holder, until that has ended')],
   },
   {
     fault: 'a one-phase commit that a crash of MariaDB has interrupted stays prepared for ever, with its locks',

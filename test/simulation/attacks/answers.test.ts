@@ -31,7 +31,9 @@ test('R15: a vote counts only for the participant whose subject it came on', asy
   const [vote] = votes.messages
   if (vote === undefined) throw new Error('expected a vote')
   stage.wire.again(vote, under.vote(stage.group.id, gamma))
-  await stage.pass(200)
+  await stage.pass(100)
+  stage.wire.again(stage.wire.first('vote from alpha'))
+  await stage.pass(100)
   expect(stage.group.record(stage.wire.idOf('commit'))).toBeUndefined()
   votes.release()
   await stage.until(() => transfer.done)
