@@ -29,6 +29,7 @@ let address: TcpClientOptions
 let client: ClientProxy
 let verdict: Verdict<Services>
 let stockUrl: string
+let requests: number
 let events: number
 
 /** Sends a request and an event. */
@@ -48,6 +49,7 @@ class Handlers {
 
   @MessagePattern(topics.map((cmd) => ({ to: 'mailer', cmd })))
   echo(data: string): string {
+    requests += 1
     return data
   }
 
@@ -82,6 +84,7 @@ beforeAll(async () => {
 afterAll(() => running.disposeAsync())
 
 beforeEach(() => {
+  requests = 0
   events = 0
 })
 
@@ -94,6 +97,7 @@ test.each([
   expect(error).toMatchObject({ code: 'transaction-aborted' })
   expect(String(error)).toContain(`send({ cmd: '${topic}', to: 'mailer' }) of a ClientProxy`)
   expect(String(error)).not.toContain(payload)
+  expect(requests).toBe(0)
 })
 
 test('an event that nothing waits for is refused too, also from a client that is no provider', async () => {

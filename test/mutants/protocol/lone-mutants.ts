@@ -223,7 +223,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
         'lone',
         'R9: a doubt that combines the id of one payment with the branch of another never returns that other outcome',
       ),
-      histories('clients that mix up what they are in doubt of'),
+      histories('clients that mix up what they are in doubt of', 70),
     ],
   },
   {

@@ -86,8 +86,8 @@ test('generated triggers have the result of the pool, or commit nothing', { time
   const second = stepsOf('sum', 'log', 'countLog')
   const tables = fc.shuffledSubarray(['sale', 'bill'], { minLength: 1 })
   const outcomes = new Set<string>()
-  const property = fc.property(first, second, tables, async (...program) => {
-    outcomes.add(await compare(...program))
+  const property = fc.property(first, second, tables, async (ofFirst, ofSecond, written) => {
+    outcomes.add(await compare(ofFirst, ofSecond, written))
   })
   await fc.assert(property, { seed: Number(process.env['SEED'] ?? 1), numRuns: Number(process.env['RUNS'] ?? 100) })
   expect(outcomes).toEqual(new Set(['committed', 'refused']))
