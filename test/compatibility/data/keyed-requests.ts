@@ -1,4 +1,5 @@
 /** The requests whose idempotency keys are recorded. Add new ones under new names, and never change one. */
+import { Exclude } from 'class-transformer'
 import { type IdempotencyOptions, type RunningService, startService } from 'verdict'
 import { startInProcess } from 'verdict/testing'
 import { everyKind } from './samples.ts'
@@ -14,10 +15,20 @@ class Order {
   readonly cents = 90n
 }
 
+/** A replay finds this class by its name, so that a serializer still hides the password. */
+class Customer {
+  readonly name = 'Alice'
+  readonly password = 'hidden'
+}
+Exclude()(Customer.prototype, 'password')
+
+/** A subclass without rules is stored under the name of its base class. */
+class Guest extends Customer {}
+
 /** Large enough that code which hashes in pieces needs several. */
 const upload = Uint8Array.from({ length: 70_001 }, (_, index) => index % 251)
 
-/** Each has a kind of key or fingerprint that is hashed in its own way. */
+/** Each has a kind of key or fingerprint that is hashed in its own way, or a result with its own class. */
 export const keyedRequests: Readonly<Record<string, IdempotencyOptions>> = {
   'no fingerprint': { idempotencyKey: 'order-1' },
   'a number as key': { idempotencyKey: 2, fingerprint: null },
@@ -28,10 +39,14 @@ export const keyedRequests: Readonly<Record<string, IdempotencyOptions>> = {
   iterables: { idempotencyKey: 'order-7', fingerprint: [new URLSearchParams('b=1&a=2'), Float64Array.of(1.5, -0)] },
   'a Buffer': { idempotencyKey: 'order-8', fingerprint: Buffer.from(upload) },
   'other bytes': { idempotencyKey: 'order-9', fingerprint: [upload.subarray(1), upload.buffer, Buffer.alloc(0)] },
+  entities: { idempotencyKey: 'order-10' },
+  'a subclass of an entity': { idempotencyKey: 'order-11' },
 }
 
 /** What the callback of a request returns. */
 export function resultOf(name: string): unknown {
+  if (name === 'entities') return { buyer: new Customer(), recipients: [new Customer()] }
+  if (name === 'a subclass of an entity') return new Guest()
   return name === 'no fingerprint' ? undefined : { name, ...(name === 'every kind of value' && everyKind) }
 }
 
