@@ -1,4 +1,4 @@
-# Publishes the package and the image from a tag such as v0.12.0. docs/internals/releasing.md says what to set up once.
+# Publishes the package and the image from a tag such as v0.13.0. docs/internals/releasing.md says what to set up once.
 # npm trusts this workflow by the name of its file and by its environment, so do not rename them.
 name: Release
 

@@ -43,7 +43,7 @@ const keys: Readonly<Record<string, readonly KeyEntry[]>> = {
 
 /** Runs these commands with `--json` against a group with scripted replies. */
 export async function runCommands(): Promise<ReadonlyMap<string, string>> {
-  const newest = { version: '0.12.0', newestFormat: 4, voters: ['n1', 'n2', 'n3'], learners: [] }
+  const newest = { version: '0.13.0', newestFormat: 4, voters: ['n1', 'n2', 'n3'], learners: [] }
   const unaccounted = [
     {
       id: id(1),

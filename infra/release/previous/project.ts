@@ -5,15 +5,11 @@ import { globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { join } from 'node:path'
 import { previousCommit } from '../../../test/compatibility/data/released-sources.ts'
 import { pack } from '../pack.ts'
-import { missingCallers } from './exceptions.ts'
 
 export const root: string = join(import.meta.dirname, '..', '..', '..')
 
 /** The packages of the workspace that tests import instead of the entry points with the same names. */
 const workspaceImport = /(?<=from ')@(?=verdict\/(?:client|participant|protocol|runtime|testing)')/g
-
-/** The position before the option `operations`, unless `callers` is in the same line or the next. */
-const beforeOperations = /(?<=[{,&]\s+|^\+ +)(?<!callers.*)(?=operations(?:: \{|,| \}))(?!.*\n?.*callers)/gm
 
 /**
  * Writes the previous release into an empty folder, with its own libraries and test tools. The name `verdict`, the
@@ -41,15 +37,8 @@ export function createProject(folder: string): void {
     text.replace(/(?<="verdict": )"workspace:."/, JSON.stringify(`file:${tarball}`)),
   )
   edit('test/processes/readme/*.ts', (text) => text.replaceAll(workspaceImport, ''))
-  for (const [pattern, callers] of Object.entries(missingCallers))
-    edit(pattern, (text) => text.replace(beforeOperations, `callers: ${JSON.stringify(callers)}, `))
-  // The import of a `server.js` ends before its port is open, so the test must wait for the server's own line.
-  edit('test/processes/recipes/web-examples.slow.test.ts', (text) =>
-    text.replace("console.log('listens')`", "$&, ...(path.endsWith('server.js') && { ready: /\\w listens/ })"),
-  )
   edit('packages/cli/src/main.ts', () => "import '../../../test/node_modules/verdict/dist/bin.cjs'\n")
-  // The result has the form that the previous release's tests expect.
-  edit('infra/release/pack.ts', () => `export const pack = () => new Map([['verdict', ${JSON.stringify(tarball)}]])\n`)
+  edit('infra/release/pack.ts', () => `export const pack = () => ${JSON.stringify(tarball)}\n`)
   const flags = ['--no-frozen-lockfile', '--prefer-offline', '--ignore-scripts', '--loglevel=error']
   execFileSync('pnpm', ['install', ...flags], { cwd: folder, stdio: 'inherit' })
 }

@@ -21,11 +21,11 @@ export const commits = {
   '0.4.0': 'd049d837', // writes stores that must still open
   '0.8.0': 'eabaabdb', // these two have faults that the races must find
   '0.9.0': 'e01db65b',
-  '0.11.0': '0a427f61',
+  '0.12.0': 'a4ab235ac',
 } as const
 
 /** The release from which a rolling upgrade works, and whose documented programs must still run. */
-export const previousVersion = '0.11.0'
+export const previousVersion = '0.12.0'
 export const previousCommit: string = commits[previousVersion]
 
 /** Whether this clone has a commit. A shallow clone has only the newest ones. */
