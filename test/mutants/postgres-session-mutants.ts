@@ -16,6 +16,18 @@ function customCallRule(fault: string, code: string, replacement: string, name: 
 
 /** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
 export const postgresSessionMutants: readonly Mutant[] = [
+  rule(
+    "the SET of a function's UPDATE is taken for a setting",
+    "source.replace(joinedUpdate, '$1columns')",
+    'source',
+    'commits if that is no setting',
+  ),
+  rule(
+    "a function's change of a setting of the server is overlooked",
+    ' || serverSettings.includes(name)',
+    '',
+    'is refused if that is a setting',
+  ),
   {
     fault: 'overlapping clients share a setting silently',
     package: 'postgres',

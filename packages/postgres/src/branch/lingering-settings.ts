@@ -67,7 +67,7 @@ export class LingeringSettings {
    * restore a setting itself.
    */
   async checkFunctions({ settings, setters }: FunctionFacts): Promise<void> {
-    const found = Object.entries(setters ?? {}).map(([name, source]) => [name, settingChangesIn(source)] as const)
+    const found = Object.entries(setters).map(([name, source]) => [name, settingChangesIn(source)] as const)
     if (found.every(([, changes]) => lingeringName(changes) === undefined)) return
     const statement = { name: 'verdict_changed', text: selectChanged, values: [JSON.stringify(settings ?? {})] }
     const changed = await attempt(this.#connection.query<{ key: string }>(statement))
