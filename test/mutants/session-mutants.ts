@@ -47,8 +47,8 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a rollback undoes the set-up of a client that is in use',
     package: 'sql',
-    code: '!this.#session.isReleased(setup.client)',
-    replacement: 'false',
+    code: 'this.#session.isReleased(client)',
+    replacement: 'true',
     caughtBy: [
       {
         kind: 'test',
@@ -100,16 +100,77 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a write inside the transaction of another client goes unnoticed',
     package: 'sql',
-    code: '(hasWorked || isInTransaction)',
-    replacement: 'isInTransaction',
+    code: '(holder) && hasWorked',
+    replacement: '(holder) && isInTransaction',
     caughtBy: shared('MariaDB', 'a write through the pool inside a transaction aborts the transaction'),
   },
   {
     fault: 'an independent transaction inside another one goes unnoticed',
     package: 'sql',
-    code: '(hasWorked || isInTransaction)',
-    replacement: 'hasWorked',
-    caughtBy: shared('PostgreSQL', 'an independent transaction inside another one aborts the transaction'),
+    code: '(holder) && hasWorked',
+    replacement: '(holder) && hasWorked && !isInTransaction',
+    caughtBy: shared('PostgreSQL', 'an independent transaction inside one that has read aborts the transaction'),
+  },
+  {
+    fault: 'a rollback undoes a write that a guest has read',
+    package: 'sql',
+    code: '!seen.includes(savepoint)',
+    replacement: 'true',
+    caughtBy: [test('sql/savepoints.property', 'is gone and was not read, or the branch is refused')],
+  },
+  {
+    fault: 'the rollback of a savepoint forgets what the reads of guests have seen',
+    package: 'sql',
+    code: 'savepoint.harmlessWork = ofOthers',
+    replacement: 'savepoint.harmlessWork = []',
+    caughtBy: shared(
+      'PostgreSQL',
+      'a rollback of a write that a read in a savepoint, which was rolled back first, has seen aborts the transaction',
+    ),
+  },
+  {
+    fault: 'a transaction that has sent statements is released instead of rolled back',
+    package: 'sql',
+    code: 'name === undefined && !isUsed &&',
+    replacement: 'name === undefined &&',
+    caughtBy: [test('sql/savepoints.property', 'is gone and was not read, or the branch is refused')],
+  },
+  {
+    fault: 'the rollback of an empty transaction drops the callbacks of a second one that has committed',
+    package: 'sql',
+    code: ' && callbacks?.isUnused() !== false',
+    replacement: '',
+    caughtBy: shared(
+      'PostgreSQL',
+      'a rollback of an empty transaction around a second one with afterCommit aborts the transaction',
+    ),
+  },
+  {
+    fault: "a rollback undoes the write of a guest's function",
+    package: 'postgres',
+    code: 'if (hasUndoneEffects)',
+    replacement: 'if (false)',
+    caughtBy: shared(
+      'PostgreSQL',
+      'with a function that writes > a rollback of a call that was sent through the pool before the first query aborts the transaction',
+    ),
+  },
+  {
+    fault: "MySQL is not asked whether a guest's query has written",
+    package: 'mysql',
+    code: 'return isLookup ? differences.guestWrite : undefined',
+    replacement: 'return undefined',
+    caughtBy: shared(
+      'MariaDB',
+      'with a function that writes > a call through the pool inside a transaction aborts the transaction',
+    ),
+  },
+  {
+    fault: 'FOUND_ROWS() returns the rows of the query that has counted writes',
+    package: 'mysql',
+    code: 'this.#isAfterLookup = ifItWrites === differences.guestWrite',
+    replacement: '',
+    caughtBy: shared('MariaDB', 'FOUND_ROWS() after a look-up whose writes Verdict has counted aborts the transaction'),
   },
   {
     fault: 'a lasting setting of a function counts as contained in its transaction',

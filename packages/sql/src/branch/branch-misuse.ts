@@ -17,7 +17,7 @@ export const begunTwice =
   'A transaction was begun inside another transaction on the same client. Use a savepoint instead.'
 
 export const undoesOtherClients =
-  'A transaction of the database library was rolled back, and other code had worked in the same branch since it began, for example by a query through the pool. The rollback could undo that work too. The whole Verdict transaction is therefore aborted. Pass the open transaction to every query inside it, or use outside(() => …) for a write that must commit by itself.'
+  'A transaction of the database library was rolled back, and other code had worked in the same branch since it began, for example by a query through the pool. The rollback could undo that work too, or a write that it has read. The whole Verdict transaction is therefore aborted. Pass the open transaction to every query inside it, or use outside(() => …) for a write that must commit by itself.'
 
 export const transactionLeftOpen: Reason = {
   code: reasonCodes.operationFailed,
