@@ -8,6 +8,14 @@ const mutant = (fault: string, code: string, replacement: string, name: string):
   caughtBy: [{ kind: 'test', file: 'test/simulation/idempotency-keys.test.ts', name }],
 })
 
+const replay = (fault: string, code: string, replacement: string, name: string): Mutant => ({
+  fault: `replays: ${fault}`,
+  package: 'client',
+  code,
+  replacement,
+  caughtBy: [inFile('test/smoke/key-data', name)],
+})
+
 const inHistories = inFile('test/simulation/keys/key-histories', 'each key takes effect once, and its replays are true')
 const once = 'concurrent repeats from two clients run the callback once, and get its value and id (K2)'
 
@@ -69,4 +77,51 @@ export const clientKeyMutants: readonly Mutant[] = [
     replacement: 'const othersMayLock',
     caughtBy: [inHistories],
   },
+  replay(
+    'an instance with toJSON loses its class',
+    'hasToJson(value) && !keepsClass(value)',
+    'hasToJson(value)',
+    'has the JSON of its toJSON',
+  ),
+  replay(
+    'an instance is not compared with its copy',
+    'checkCopyOfInstance(value, fields)',
+    '',
+    'a decimal in @Transform()',
+  ),
+  replay(
+    'toJSON shows the hidden fields of another instance',
+    'checkCopyOfJson(value, json)',
+    '',
+    'copies an instance with an excluded field',
+  ),
+  replay('the code of a group is not compared', 'groups.length === 0', 'true', 'the @Transform() of a group'),
+  replay(
+    'the code of @Type() is not compared',
+    'prototypes.add(prototype)',
+    'void prototype',
+    'plain data with @Type()',
+  ),
+  replay('a private field counts as copied', ' && !hasPrivateFields(part)', '', 'a private field in a getter'),
+  replay('a method counts as copied', 'hasMethods && !keepsClass(part)', 'false', 'a decimal in toJSON'),
+  replay(
+    'a copy that is not exact is always refused',
+    ' || respondsAlike(instance, copy)',
+    '',
+    'that @Transform() prints gives the same responses in a replay',
+  ),
+  replay('a random field is refused', 'first !== again && ', 'false && ', 'is random in each response'),
+  replay(
+    'a check calls the functions of an entity',
+    "typeof field === 'function' && name !== 'constructor'",
+    'false',
+    'calls no function in its fields',
+  ),
+  replay(
+    'a stream is stored as its fields',
+    'if (isStream(value))',
+    'if (false)',
+    'a file with a web stream is refused',
+  ),
+  replay('a value of Temporal becomes a string', 'markTemporal(value) ?? ', '', 'a duration keeps its units'),
 ]

@@ -239,14 +239,14 @@ export const refusalMutants: readonly Mutant[] = [
     fault: 'a replay loses the class that hides its fields',
     package: 'client',
     code: 'Object.setPrototypeOf(value, isSubclass ? subclassOf(prototype) : prototype)',
-    replacement: '',
+    replacement: 'value',
     caughtBy: [inFile('test/smoke/key-data', 'the replay of an excluded field is serialized like the first value')],
   },
   {
     fault: 'a replay without its class shows all fields',
     package: 'client',
     code: 'if (prototype === undefined || other !== undefined)',
-    replacement: 'if (prototype === undefined) return\n    if (other !== undefined)',
+    replacement: 'if (prototype === undefined) return value\n    if (other !== undefined)',
     caughtBy: [inFile('test/smoke/key-data', 'reports the commit, and shows no field')],
   },
   {
@@ -255,13 +255,6 @@ export const refusalMutants: readonly Mutant[] = [
     code: '!isInInstance && Object.keys(value).length === 0',
     replacement: 'false',
     caughtBy: [inFile('test/smoke/key-data', 'Response without public fields')],
-  },
-  {
-    fault: 'an excluded field is stored if toJSON returns it',
-    package: 'client',
-    code: ' && !excluded.includes(name)',
-    replacement: '',
-    caughtBy: [inFile('test/smoke/key-data', 'toJSON has all fields is serialized like the first value')],
   },
   {
     fault: 'afterCommit runs long after an abort',

@@ -1,7 +1,8 @@
 /** How fingerprints are hashed, which ones are refused, and what a replay restores of a value. */
+/// <reference lib="esnext.temporal" />
 import 'reflect-metadata'
 import { execFileSync } from 'node:child_process'
-import { createHash } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -12,7 +13,7 @@ import { decodePayload, type OwnerName } from '@verdict/protocol'
 import { Exclude, Expose, instanceToPlain, Transform, Type } from 'class-transformer'
 import * as fc from 'fast-check'
 import pg from 'pg'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { hashOf } from '../../packages/client/src/keys/hash.ts'
 import { readKey } from '../../packages/client/src/keys/request-key.ts'
 import { decodeStoredValue, encodeStoredValue } from '../../packages/client/src/keys/stored-value.ts'
@@ -243,6 +244,171 @@ test.each<[string, () => unknown]>([
   ['several classes are named Twin', () => [decorated(Exclude(), 'Twin'), decorated(Expose(), 'Twin')]],
 ])('a value is refused with: %s', (message, create) => {
   expect(() => encodeStoredValue(create())).toThrow(message)
+})
+
+/** Like a Decimal, it is stored as its JSON, which lacks its methods. */
+class Amount {
+  toFixed(): string {
+    return '1.50'
+  }
+  toJSON(): string {
+    return '1.5'
+  }
+}
+
+/** Returns an instance of a new class with these fields, members and decorators. */
+function entity(fields: object, decorators: Record<string, PropertyDecorator>, members: object = {}): object {
+  const { prototype } = Object.defineProperty(class {}, 'name', { value: `Entity${++classes}` })
+  Object.defineProperties(prototype, Object.getOwnPropertyDescriptors(members))
+  for (const [name, decorate] of Object.entries(decorators)) decorate(prototype, name)
+  return Object.assign(Object.create(prototype), fields)
+}
+
+const copyFields = {
+  toJSON(): object {
+    return { ...this }
+  },
+}
+
+const fixed = (options = {}): PropertyDecorator => Transform(({ value }) => value.toFixed(), options)
+const printed = Transform(({ value }) => JSON.stringify(value))
+const random = Transform(() => randomUUID())
+const typeOf = (example: object): PropertyDecorator => Type(() => example.constructor)
+
+class Page {
+  readonly items: readonly object[]
+  constructor(...items: readonly object[]) {
+    this.items = items
+  }
+  toJSON(): object {
+    return { items: this.items.map((item) => ({ ...item })) }
+  }
+}
+
+class Wallet {
+  readonly id = 1
+  readonly #cents = 150
+  get total(): number {
+    return this.#cents / 100
+  }
+}
+Expose()(Wallet.prototype, 'total')
+
+const exposedGetter = (field: unknown, read: (field: unknown) => unknown): object =>
+  entity(
+    { field },
+    { field: Exclude(), shown: Expose() },
+    {
+      get shown(): unknown {
+        return read(Reflect.get(this, 'field'))
+      },
+    },
+  )
+
+test.each<[string, object]>([
+  ['toJSON and a mask', entity({ card: 'secret' }, { card: Transform(() => '***') }, copyFields)],
+  ['toJSON and a group', entity({ card: 'secret' }, { card: Expose({ groups: ['admin'] }) }, copyFields)],
+  ['toJSON and a renamed field', entity({ hash: 'secret' }, { hash: Exclude() }, { toJSON: () => ({ h: 'secret' }) })],
+  ['a decimal that @Transform() prints', entity({ total: new Amount() }, { total: printed })],
+  ['a getter that reads a field of a relation', exposedGetter(new Money(), (money) => Object(money).currency)],
+  [
+    'a getter that reads a date of Temporal',
+    exposedGetter(Temporal.PlainDate.from('2027-03-01'), (at) => Object(at).day),
+  ],
+  ['a toJSON that keeps its entities', entity({ items: [decorated(Exclude())] }, {}, copyFields)],
+])('a value with %s gives the same responses in a replay', (_, value) => {
+  const replay = replayOf(value)
+  expect(instanceToPlain(replay)).toEqual(instanceToPlain(value))
+  expect(instanceToPlain(replay, { groups: ['admin'] })).toEqual(instanceToPlain(value, { groups: ['admin'] }))
+  expect(inspect(instanceToPlain(replay), { depth: null })).not.toContain('secret')
+})
+
+test('the replay of a decorated instance has the JSON of its toJSON', () => {
+  const value = entity({ hash: 'a' }, { hash: Exclude() }, { toJSON: () => ({ kind: 'user' }) })
+  expect(JSON.stringify(replayOf(value))).toBe('{"kind":"user"}')
+})
+
+test.each<[string, object]>([
+  ['a decimal in @Transform()', entity({ id: 1n, total: new Amount() }, { total: fixed() })],
+  ['a decimal in the @Transform() of a group', entity({ total: new Amount() }, { total: fixed({ groups: ['boss'] }) })],
+  [
+    'a decimal in plain data with @Type()',
+    entity({ line: { total: new Amount() } }, { line: typeOf(entity({}, { total: fixed() })) }),
+  ],
+  ['a decimal in toJSON', entity({ total: new Amount() }, { hash: Exclude() }, { toJSON: fixedTotal })],
+  ['a private field in a getter', new Wallet()],
+  ['a member of a relation in a getter', exposedGetter(new Money(), (money) => Object(money).cents)],
+  ['a Map with numbers as keys in a getter', exposedGetter(new Map([[1, 5]]), (map) => Object(map).size)],
+  [
+    'a field that is not enumerable in a getter',
+    exposedGetter(Object.defineProperty({}, 'cents', { value: 1 }), (price) => Object(price).cents),
+  ],
+  [
+    'a decimal beside a random field',
+    entity({ url: '', total: new Amount() }, { url: random, total: Transform(({ value }) => typeof value) }),
+  ],
+])('an instance is refused if its replay would differ: %s', (_, value) => {
+  expect(() => encodeStoredValue({ value })).toThrow('uses something that a replay lacks')
+})
+
+function fixedTotal(this: { readonly total: Amount }): object {
+  return { total: this.total.toFixed() }
+}
+
+test.each<[string, object]>([
+  ['an excluded field', decorated(Exclude())],
+  ['a masked field', decorated(Transform(() => '***'))],
+  ['a field that its own toJSON hides too', withJson(instanceToPlain)],
+  ['an excluded field beside a random one', entity({ url: '', hash: 'secret' }, { url: random, hash: Exclude() })],
+])('an object is refused if its toJSON copies an instance with %s', (_, item) => {
+  expect(() => encodeStoredValue(new Page(item))).toThrow('Page whose toJSON could show the hidden fields')
+})
+
+test('an object whose toJSON has another shape is stored if its instances hide nothing', () => {
+  const address = entity({ street: 'Main' }, { street: Transform(({ value }) => value.trim()) })
+  const row = Object.assign(new Row(address), { toJSON: () => ({ address: { ...address } }) })
+  expect(replayOf(row)).toStrictEqual({ address: { street: 'Main' } })
+})
+
+test('an instance is stored although one of its fields is random in each response', () => {
+  const value = entity({ url: '', total: new Amount() }, { url: random, total: printed })
+  expect(instanceToPlain(replayOf(value))).toEqual({ url: expect.any(String), total: '"1.5"' })
+})
+
+test('storing an instance calls no function in its fields', () => {
+  const cancel = vi.fn<() => void>()
+  const handlers = Object.assign(Object.create(null), { cancel })
+  encodeStoredValue(entity({ total: new Amount(), handlers }, { total: printed }))
+  expect(cancel).not.toHaveBeenCalled()
+})
+
+test.each<[string, () => unknown]>([
+  ['a stream of Node', () => Readable.from(['a'])],
+  ['a file with a stream', () => new Row(Readable.from(['a']))],
+  ['a file with a web stream', () => new Row(request().body)],
+])('%s is refused', (_, create) => {
+  expect(() => encodeStoredValue(create())).toThrow('It contains a stream')
+})
+
+test.each([
+  Temporal.Instant.from('2027-03-01T10:00:00.123456789Z'),
+  Temporal.ZonedDateTime.from('2027-10-31T02:30+01:00[Europe/Berlin]'),
+  Temporal.PlainDate.from('2027-03-01[u-ca=hebrew]'),
+  Temporal.PlainDateTime.from('2027-03-01T10:00'),
+  Temporal.PlainTime.from('10:00'),
+  Temporal.PlainYearMonth.from('2027-03'),
+  Temporal.PlainMonthDay.from('02-29'),
+  Temporal.Duration.from({ days: -1, minutes: -90 }),
+])('%s of Temporal keeps its class and its value', (value) => {
+  const replay = Object(replayOf([new Set([value]), new Map([['at', value]]), new Row(value)]))
+  for (const one of [replayOf(value), ...replay[0], replay[1].get('at'), replay[2].field]) {
+    expect(one).toBeInstanceOf(value.constructor)
+    expect(String(one)).toBe(String(value))
+  }
+})
+
+test('a duration keeps its units', () => {
+  expect(replayOf(Temporal.Duration.from({ milliseconds: 1_500 }))).toMatchObject({ seconds: 0, milliseconds: 1_500 })
 })
 
 test('a replay that cannot find its class reports the commit, and shows no field', () => {

@@ -2,8 +2,9 @@
 // name is stored as one more field, whose value is undefined. JSON omits such a field, so a release that does not know
 // it gives the same response as before, and no request body can contain one.
 import { ClientError } from '../core/errors.ts'
-import { describeClass, prototypesOf, SerializerRules } from './classes.ts'
+import { describeClass, hasToJson, prototypesOf, SerializerRules } from './classes.ts'
 import { hashOf } from './hash.ts'
+import { readTemporal, restoreTemporal } from './temporal.ts'
 
 const markPrefix = '(class) '
 
@@ -24,8 +25,22 @@ const rulesByClass = new WeakMap<object, SerializerRules>()
 
 /** Returns the rules as they were when an instance of this class was first stored. */
 export function rulesFor(instance: object): SerializerRules {
-  const prototype: object = Object.getPrototypeOf(instance)
+  const prototype: object = Object.getPrototypeOf(instance) ?? Object.prototype
   return rulesByClass.getOrInsertComputed(prototype, () => new SerializerRules())
+}
+
+/** Whether a replay has the class of this object. If the rules are hidden, only a value such as a Decimal has none. */
+export function keepsClass(value: object): boolean {
+  if (prototypesOf(value).length === 0) return false
+  const rules = rulesFor(value)
+  if (rules.applyTo(value)) return true
+  return rules.areHidden && (!hasToJson(value) || typeof value.toJSON('') === 'object')
+}
+
+/** Returns the stored form of a value of Temporal, or undefined for any other object. */
+export function markTemporal(value: object): object | undefined {
+  const temporal = readTemporal(value)
+  return temporal && { [markPrefix + temporal.className]: undefined, from: temporal.from }
 }
 
 /**
@@ -50,21 +65,25 @@ export function markOf(instance: object): Readonly<Record<string, undefined>> {
 }
 
 /**
- * Gives the marked objects in a decoded value their classes back.
- * @throws ClientError `idempotency-key-committed` if this process lacks one of them
+ * Returns a decoded value with the classes of its marked objects.
+ * @param known rules that were read earlier, which saves a scan of all modules
+ * @throws ClientError `idempotency-key-committed` if this process lacks one of the classes
  */
-export function restoreClasses(decoded: unknown): void {
-  let rules: SerializerRules | undefined
-  const restore = (value: unknown): void => {
-    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return
-    for (const part of value instanceof Set || value instanceof Map ? value.values() : Object.values(value))
-      restore(part)
+export function restoreClasses(decoded: unknown, known?: SerializerRules): unknown {
+  let rules = known
+  const restore = (value: unknown): unknown => {
+    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value
+    if (value instanceof Set) return new Set(Array.from(value, restore))
+    if (value instanceof Map) return new Map(Array.from(value, ([name, part]) => [name, restore(part)]))
+    for (const [name, part] of Object.entries(value)) Reflect.set(value, name, restore(part))
     const mark = Object.keys(value).find(
       (name) => name.startsWith(markPrefix) && Reflect.get(value, name) === undefined,
     )
-    if (mark === undefined) return
+    if (mark === undefined) return value
     const isSubclass = mark.startsWith(markPrefix + subclassPrefix)
     const id = mark.slice(markPrefix.length + (isSubclass ? subclassPrefix.length : 0))
+    const temporal = restoreTemporal(id, Reflect.get(value, 'from'))
+    if (temporal !== undefined) return temporal
     rules ??= new SerializerRules()
     const [prototype, other] = remembered.has(id) ? [remembered.get(id)] : rules.named(id)
     if (prototype === undefined || other !== undefined)
@@ -73,9 +92,9 @@ export function restoreClasses(decoded: unknown): void {
         `The request with this idempotency key has committed before, but its value cannot be replayed, because this process cannot find the class ${id}. Return plain data from the callback, such as instanceToPlain(value).`,
       )
     Reflect.deleteProperty(value, mark)
-    Object.setPrototypeOf(value, isSubclass ? subclassOf(prototype) : prototype)
+    return Object.setPrototypeOf(value, isSubclass ? subclassOf(prototype) : prototype)
   }
-  restore(decoded)
+  return restore(decoded)
 }
 
 /** Returns the prototype of a new, empty subclass. */
