@@ -66,8 +66,8 @@ export const valueMutants: readonly Mutant[] = [
   {
     fault: 'a stream travels as its inner state',
     package: 'protocol',
-    code: `if (typeof pipe === 'function' && typeof on === 'function')`,
-    replacement: 'if (pipe === null && on === null)',
+    code: 'if (isStream(value))',
+    replacement: 'if (false)',
     caughtBy: [test('protocol/value-codec', 'a stream is refused with its path, and without its value')],
   },
   {
