@@ -8,6 +8,7 @@ import type { History, HistoryOptions } from '../history.ts'
 import { clearLeftovers } from '../leftovers.ts'
 import { readMessage } from '../read-message.ts'
 import { connectOwner, setShortPathShare } from '../short-path.ts'
+import { HoldBackChecker } from './hold-back-checker.ts'
 import { VisibilityChecker } from './visibility-checker.ts'
 import { VisibilityFaults } from './visibility-faults.ts'
 import { drawVisibilityPlan, guards, type Series, seriesOf, services, styles } from './visibility-plan.ts'
@@ -19,6 +20,7 @@ export const visibilityStates: readonly string[] = [
   'read without a guard',
   'answer pending',
   'answer committed',
+  'answer overtakes a held outcome',
   'aborted instead of continuing',
 ]
 
@@ -60,6 +62,8 @@ export async function runVisibilityHistory(seed: number, { given, print }: Histo
     })
   }
   setShortPathShare(simulation, 0.5)
+  const holdBack = new HoldBackChecker((state) => checker.reach(state))
+  simulation.network.observe((departing) => holdBack.observe(departing))
   observeAnswers(simulation, checker)
   for (const replica of group.replicas) replica.start()
   for (const [name, database] of databases)
@@ -85,7 +89,7 @@ export async function runVisibilityHistory(seed: number, { given, print }: Histo
   const errors = runs().flatMap(({ error }) => (error instanceof Error ? [error.message] : []))
   for (const error of errors) if (error.includes('(waitForCommits)')) checker.reach('aborted instead of continuing')
   const hasRow = (at: string, key: string): boolean => databases.get(at)?.value(key) !== undefined
-  const [violation] = checker.violations(hasRow, Object.keys(faults.injected).length > 0)
+  const [violation] = [...holdBack.violations, ...checker.violations(hasRow, Object.keys(faults.injected).length > 0)]
   if (violation !== undefined) throw new Error(`Seed ${seed}: ${violation}\nFirst error: ${errors[0] ?? 'none'}`)
   const { committed, reached } = checker
   const counts = { committed, aborted: errors.length, lone: 0, expired: 0, forgotten: 0, clientResults: runs().length }

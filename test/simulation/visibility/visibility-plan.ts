@@ -49,6 +49,8 @@ export interface PlannedTransaction {
   readonly guard: (typeof guards)[number]
   /** The service with the row that it locks, or the name of its lease. */
   readonly guardAt: string
+  /** The service in which it writes only through functions, if there is one. */
+  readonly functionAt: string | undefined
   /** The process that begins it. */
   readonly process: string
   readonly steps: readonly Step[]
@@ -79,7 +81,8 @@ export function drawVisibilityPlan(random: SeededRandom, given: Overrides = []):
     const home = random.pick([guardAt, guardAt, ...services])
     const guard = random.chance(leaseShare) ? 'lease' : random.pick(['lock', 'update', 'update', 'none'] as const)
     const isStrict = random.chance(0.1)
-    const shape = { name: `t${index}`, style, guard, guardAt, isStrict } as const
+    const functionAt = [guardAt, home, undefined][index % 3]
+    const shape = { name: `t${index}`, style, guard, guardAt, functionAt, isStrict } as const
     const process = `${home}-${random.integer(1, instances)}`
     return { ...shape, process, steps: drawSteps(random, shape), delayMs: random.between(0, spanMs) }
   })

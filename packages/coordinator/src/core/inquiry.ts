@@ -58,6 +58,25 @@ export function answerHolder(
 }
 
 /**
+ * The answer to an instance whose waiters have found a prepared branch (rule R38). They skip a branch that is `pending`,
+ * and may apply a commit. A branch that may have changed data gets its commit even while the delivery holds it back
+ * (rule R7), because otherwise the failure of another service would stop its own.
+ */
+export function answerWaiter(
+  record: KnownRecord | undefined,
+  horizon: Epoch,
+  requester: ParticipantName,
+  held: HeldBranch,
+): HolderAnswer {
+  const answer = answerHolder(record, horizon, requester, held)
+  const isUnchanged = record?.branches.some(
+    ({ participant, token, unchanged }) => unchanged && participant === requester && token === held.token,
+  )
+  if (answer !== 'unknown' && answer.answer === 'committed' && !isUnchanged) return answer
+  return { id: held.id, digest: held.digest, answer: 'pending' }
+}
+
+/**
  * Whether an answer is based on a record. Only such an answer may be sent without a leadership check (rules R1, R3).
  */
 export function restsOnRecord({ answer }: HolderAnswer): boolean {
