@@ -42,6 +42,7 @@ const startsProcesses = ['servers', 'end-to-end', 'timed']
 
 function projectOf(file: string): string {
   if (isTimed(file)) return 'timed'
+  if (setOf(file) === 'applications') return 'applications'
   const [name] = Object.entries(projectFolders).find(([, folder]) => file.startsWith(folder)) ?? []
   if (name !== 'versions' && needsTransform(file)) return 'transformed'
   return name ?? (needsOwnProcess(file) ? 'servers' : 'unit')
@@ -72,6 +73,8 @@ function project(name: string, include: string[], limits: typeof usualLimits): T
         testTimeout: 6 * testTimeout,
       }),
       ...(startsProcesses.includes(name) && { globalSetup: './infra/test-runner/bundled-packages.ts' }),
+      // Each file runs three copies of its application at the same time.
+      ...(name === 'applications' && { ...alone, globalSetup: './test/applications/harness/pack-once.ts' }),
       ...(!isTransformed && native),
     },
   }

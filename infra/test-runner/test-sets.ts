@@ -4,13 +4,14 @@ import { join } from 'node:path'
 const root = join(import.meta.dirname, '..', '..')
 
 /** The sets of test files. `npm test` runs the first, and `npm test -- --mode NAME` any other. */
-export const testSets = ['quick', 'integration', 'slow', 'versions', 'image'] as const
+export const testSets = ['quick', 'integration', 'slow', 'versions', 'image', 'applications'] as const
 export type TestSet = (typeof testSets)[number]
 
 /** Returns the set of a test file, which depends only on its path from the root of the repository. */
 export function setOf(file: string): TestSet {
   if (file.startsWith('test/compatibility/dependencies/')) return 'versions'
   if (file.startsWith('test/deployment/image/')) return 'image'
+  if (file.startsWith('test/applications/')) return file.includes('/harness/') ? 'quick' : 'applications'
   if (file.endsWith('.slow.test.ts')) return 'slow'
   if (file.endsWith('.integration.test.ts')) return 'integration'
   return /^(?:packages|services|test\/smoke|test\/repository)\//.test(file) ? 'quick' : 'integration'

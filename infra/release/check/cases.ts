@@ -207,6 +207,7 @@ export function candidateCases(tree: Tree): Case[] {
   const skipsNothing = { maySkip: false }
   return [
     ...tests('image', filesOf('image'), {}, skipsNothing),
+    ...tests('applications', filesOf('applications'), {}, { ...skipsNothing, runs: 'in-batch' }),
     ...tests('chart', slowFolder('chart'), {}, skipsNothing),
     ...tests('npm', slowFolder('npm'), {}, { ...skipsNothing, needs: [] }),
     ...tests('slow', slowFiles(tree).candidate),

@@ -286,8 +286,8 @@ test('the summary of each command gives its counts', () => {
 })
 
 test('the two checks together run each test that CI leaves out once', () => {
-  const files = argsOf(both, 'slow', 'chart', 'trial', 'versions', 'image', 'readme-latest', 'npm')
-  expect(files.toSorted()).toEqual(testFiles('slow', 'versions', 'image'))
+  const files = argsOf(both, 'slow', 'chart', 'trial', 'versions', 'image', 'applications', 'readme-latest', 'npm')
+  expect(files.toSorted()).toEqual(testFiles('slow', 'versions', 'image', 'applications'))
 })
 
 test("the candidate's check runs the examples and the manual of the previous release", () => {

@@ -1,0 +1,109 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { comesTrue, until } from '../../../infra/servers/until.ts'
+import { type Attempt, changedRows, type Row, type StepResult } from './comparison.ts'
+import type { Observer } from './databases.ts'
+import { countEntries } from './ledger.ts'
+import type { Task } from './plan.ts'
+import type { StepOptions, Steps, Work } from './scenario.ts'
+import type { Ending, Transactions } from './transactions.ts'
+
+/** A step has ended when the database is idle and unchanged at two looks that are this far apart. */
+const quietMs = 120
+/** How long the work that a step names in `until` may take. If it is lost, the comparison reports its rows. */
+const backgroundMs = 20_000
+
+/** Runs the steps of a scenario in the way of one run, and records what each has returned and written. */
+export class Recorder implements Steps {
+  readonly results: StepResult[] = []
+  readonly #task: Task
+  readonly #database: Observer
+  readonly #transactions: Transactions
+  readonly #wrapsSteps: boolean
+  /** The rows after the latest attempt. A write that comes even later counts for the next one. */
+  #rows: readonly Row[] | undefined
+
+  /** @param wrapsSteps - False if the application calls `transact` itself. */
+  constructor(task: Task, database: Observer, transactions: Transactions, wrapsSteps: boolean) {
+    this.#task = task
+    this.#database = database
+    this.#transactions = transactions
+    this.#wrapsSteps = wrapsSteps
+  }
+
+  readonly write: Steps['write'] = (name, work, options) => this.#step(name, [work], true, options)
+
+  readonly read: Steps['read'] = (name, work, options) => this.#step(name, [work], false, options)
+
+  readonly writeTogether: Steps['writeTogether'] = async (name, works, options) => {
+    await this.#step(name, works, true, options)
+  }
+
+  async #step<T>(name: string, works: readonly Work<T>[], writes: boolean, options: StepOptions = {}): Promise<T> {
+    console.log(`--- ${name}`)
+    const { run } = this.#task
+    const ending = writes && run !== 'plain' ? 'commit' : 'none'
+    this.#rows ??= await this.#settledRows()
+    const restoreSequences = ending === 'commit' ? await this.#database.saveSequences() : undefined
+
+    let aborted: Attempt | undefined
+    if (writes && run === 'aborted') {
+      aborted = (await this.#attempt(works, 'abort', options)).attempt
+      if (aborted.rows.length === 0) await restoreSequences?.()
+    }
+    const { attempt, ends } = await this.#attempt(works, ending, options)
+    const { fails, randomKeys } = options
+    this.results.push({ name, writes, ...attempt, aborted, fails: fails?.source, randomKeys: randomKeys?.source })
+
+    // Work that has failed is repeated without Verdict, so that later steps begin with the rows of the plain run.
+    const failed = works.filter((_, index) => ends[index]?.status === 'rejected')
+    if (ending === 'none' || failed.length === 0) return firstValue(ends)
+    if (attempt.rows.length === 0) await restoreSequences?.()
+    return firstValue((await this.#attempt(failed, 'none', options)).ends)
+  }
+
+  async #attempt<T>(
+    works: readonly Work<T>[],
+    ending: Ending,
+    options: StepOptions,
+  ): Promise<{ readonly attempt: Attempt; readonly ends: readonly PromiseSettledResult<T>[] }> {
+    const { ledger, run } = this.#task
+    const transactions = this.#transactions
+    const entriesBefore = await countEntries(ledger, run)
+    transactions.beginAttempt(ending)
+    const ends = await Promise.allSettled(
+      works.map((work) => (this.#wrapsSteps ? transactions.transact(work) : work())),
+    )
+    const responses = ends.map(toResponse)
+    if (options.until !== undefined && ends.every(({ status }) => status === 'fulfilled'))
+      await comesTrue(options.until, backgroundMs)
+
+    const before = this.#rows ?? []
+    this.#rows = await this.#settledRows()
+    const ledgerEntries = (await countEntries(ledger, run)) - entriesBefore
+    const { errors, forcedAborts } = transactions
+    return { ends, attempt: { responses, rows: changedRows(before, this.#rows), ledgerEntries, errors, forcedAborts } }
+  }
+
+  /** Applications go on writing after they have responded, and do not report when they have finished. */
+  #settledRows(): Promise<Row[]> {
+    return until(async () => {
+      if (await this.#database.isBusy()) return false
+      const earlier = await this.#database.rows()
+      await sleep(quietMs)
+      if (await this.#database.isBusy()) return false
+      const rows = await this.#database.rows()
+      return changedRows(earlier, rows).length === 0 && rows
+    })
+  }
+}
+
+/** Copies the value, because the application may change it later. */
+function toResponse(end: PromiseSettledResult<unknown>): Attempt['responses'][number] {
+  if (end.status === 'fulfilled') return { value: JSON.parse(JSON.stringify(end.value ?? null)) }
+  console.log(end.reason)
+  return { error: String((end.reason as Partial<Error>).message) }
+}
+
+function firstValue<T>([end]: readonly PromiseSettledResult<T>[]): T {
+  return (end as PromiseFulfilledResult<T>).value
+}

@@ -1,0 +1,61 @@
+// A process in the application's project. Its argument is a `Task` as JSON.
+
+import { writeFileSync } from 'node:fs'
+import type { AddressInfo } from 'node:net'
+import type * as Verdict from 'verdict'
+import { observe } from './databases.ts'
+import { installed } from './installed.ts'
+import { addEntry } from './ledger.ts'
+import { type CalledApplication, loadScenario, resultsFile, type Task } from './plan.ts'
+import { Recorder } from './recorder.ts'
+import { Transactions } from './transactions.ts'
+
+/** Leaves room for a busy machine, on which the three runs share the processors. */
+const settings = { lockTimeoutMs: 10_000 }
+
+const task = JSON.parse(process.argv[2] ?? '') as Task
+const { run, databaseUrl, ledger, called } = task
+const scenario = await loadScenario(task)
+const { application } = scenario
+const transactions = new Transactions(() => addEntry(ledger, run))
+const surroundings = { databaseUrl, transact: transactions.transact }
+const calledName = `${run}-application`
+
+/** The plain run does not even load Verdict. */
+async function startService(options: Verdict.ServiceOptions): Promise<Verdict.RunningService | undefined> {
+  return run === 'plain' ? undefined : installed<typeof Verdict>('verdict').startService({ ...options, signals: [] })
+}
+
+async function serve(): Promise<void> {
+  const { database, http, api } = await application.start(surroundings)
+  if (http === undefined) throw new Error('An application without an HTTP server cannot be the called service.')
+  await startService({ name: calledName, database, http, routes: ['* /*'], callers: [run], settings })
+  const served: CalledApplication = { url: `http://127.0.0.1:${(http.address() as AddressInfo).port}`, api }
+  console.log(`serving ${JSON.stringify(served)}`)
+}
+
+/** Starts the service that begins the transactions, and returns the API for the steps. */
+async function startCaller(): Promise<unknown> {
+  if (called !== undefined) {
+    transactions.service = await startService({ name: run, calls: { ledger: ledger.url, [calledName]: called.url } })
+    return called.api
+  }
+  const { database, api } = await application.start(surroundings)
+  transactions.service = await startService({ name: run, database, calls: { ledger: ledger.url }, settings })
+  return api
+}
+
+async function play(): Promise<void> {
+  const api = await startCaller()
+  const wrapsSteps = called !== undefined || !application.wrapsRequests
+  const recorder = new Recorder(task, await observe(databaseUrl), transactions, wrapsSteps)
+  process.on('exit', () => writeFileSync(resultsFile(task, run), JSON.stringify(recorder.results, null, 1)))
+  await scenario.play(recorder, api)
+  await transactions.service?.stop()
+}
+
+if (task.job === 'serve') await serve()
+else {
+  await (task.job === 'migrate' ? application.migrate(surroundings) : play())
+  process.exit(0) // the application keeps its connections and timers
+}

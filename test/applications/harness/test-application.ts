@@ -1,0 +1,69 @@
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
+import { beforeAll, expect, test } from 'vitest'
+import { mysqlPrograms } from '../../../infra/servers/mysql.ts'
+import { Process } from '../../../infra/servers/process.ts'
+import { findDifferences, findUnexpectedEnds, type Run, type StepResult } from './comparison.ts'
+import { createProject } from './installation.ts'
+import { tarballVariable } from './pack-once.ts'
+import { loadScenario, type Plan, resultsFile, type Variant } from './plan.ts'
+
+const outputs = join(import.meta.dirname, '..', '..', '..', '.tools', 'applications')
+/** Enough for a first installation and its migrations on a busy machine. */
+const maxRunsMs = 1_800_000
+/** A scenario with fewer steps has ended early. */
+const minSteps = 40
+
+/** Defines the tests of the application in a folder. */
+export async function testApplication(folder: string, variant: Variant): Promise<void> {
+  const name = basename(folder)
+  const plan: Plan = { ...variant, folder, output: join(outputs, `${name}-${variant.database}-${variant.role}`) }
+  const scenario = await loadScenario(plan)
+  const hint = `The logs and results are in ${plan.output}`
+  const runsProcess = (cwd: string): Process =>
+    new Process({
+      name: 'runs',
+      command: ['unshare', '--net', process.execPath, join(import.meta.dirname, 'runs-main.ts'), JSON.stringify(plan)],
+      environment: process.env,
+      cwd,
+      logFolder: plan.output,
+    })
+  let ended: Process
+
+  beforeAll(async () => {
+    rmSync(plan.output, { recursive: true, force: true })
+    mkdirSync(plan.output, { recursive: true })
+    if (variant.database === 'mysql') mysqlPrograms() // downloads the server while there is a network
+    using project = await createProject(name, scenario.application, resolve(process.env[tarballVariable] ?? ''))
+    ended = runsProcess(project.path).spawn()
+    await ended.closed
+  }, maxRunsMs)
+
+  function stepsOf(run: Run): StepResult[] {
+    const file = resultsFile(plan, run)
+    if (!existsSync(file)) throw new Error(`The run "${run}" has not begun. ${hint}`)
+    return JSON.parse(readFileSync(file, 'utf8'))
+  }
+
+  function expectNone(problems: readonly string[]): void {
+    if (problems.length > 0) expect.fail([`${problems.length} steps are wrong. ${hint}`, ...problems].join('\n\n'))
+  }
+
+  test('all runs reach their end, and leave no transaction prepared', () => {
+    expect(ended.exitStatus, ended.lines.join('\n')).toBe(0)
+  })
+
+  test('without Verdict, each step ends as the scenario says', () => {
+    expectNone(findUnexpectedEnds(stepsOf('plain')))
+    expect(stepsOf('plain').length).toBeGreaterThanOrEqual(minSteps)
+  })
+
+  test('in a transaction with a second service, each step has the same response and rows', () => {
+    expectNone(findDifferences(stepsOf('plain'), stepsOf('joined'), scenario))
+  })
+
+  test('a forced abort leaves nothing, and the repeated step has the same response and rows', () => {
+    expect(stepsOf('aborted').filter(({ writes, aborted }) => writes && aborted === undefined)).toEqual([])
+    expectNone(findDifferences(stepsOf('plain'), stepsOf('aborted'), scenario))
+  })
+}
