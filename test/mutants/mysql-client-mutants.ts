@@ -1,4 +1,4 @@
-import { type Mutant, test } from './mutant.ts'
+import { inFile, type Mutant, test } from './mutant.ts'
 
 function mutant(fault: string, code: string, replacement: string, title: string): Mutant {
   const caughtBy = [test('mysql/branches', `on MariaDB > the clients of a branch > ${title}`)]
@@ -30,6 +30,34 @@ function skipped(what: string, code: string, replacement: string, name: string):
  * of a branch on MySQL.
  */
 export const mysqlClientMutants: readonly Mutant[] = [
+  {
+    fault: 'a prepared statement of mysql2 writes to a second database',
+    package: 'mysql',
+    code: 'refusalOf(this, command.statement.query, command.onResult) ?? ',
+    replacement: '',
+    caughtBy: [inFile('test/processes/libraries/second-database', 'is checked like execute')],
+  },
+  {
+    fault: 'a prepared statement of mysql2 loses its transaction in its callback',
+    package: 'mysql',
+    code: 'AsyncResource.bind(command.onResult)',
+    replacement: 'command.onResult',
+    caughtBy: [inFile('test/processes/libraries/second-database', 'is checked like execute')],
+  },
+  {
+    fault: "a tracer of mysql2 sees Verdict's calls of query",
+    package: 'mysql',
+    code: 'isInternal: true, ',
+    replacement: '',
+    caughtBy: [inFile('test/processes/telemetry/mysql-statements', '(compress: false)')],
+  },
+  {
+    fault: "a tracer of mysql2 sees Verdict's commands",
+    package: 'mysql',
+    code: 'command.constructor = VerdictQuery',
+    replacement: '',
+    caughtBy: [inFile('test/processes/telemetry/mysql-statements', '(compress: false)')],
+  },
   mutant(
     'overlapping clients share a MySQL variable silently',
     'this.#shared.doubtSettings()',

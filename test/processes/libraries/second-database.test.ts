@@ -1,5 +1,5 @@
 import { startInProcess } from '@verdict/testing'
-import { createPool } from 'mysql2/promise'
+import { createConnection, createPool } from 'mysql2/promise'
 import pg from 'pg'
 import createSql from 'postgres'
 import { outside, startService } from 'verdict'
@@ -153,4 +153,23 @@ test.runIf(programs)('on MariaDB, a write to a second database is refused unless
     expect(await send(read)).toBe('committed')
   expect(await send(write, [otherUrl])).toBe('committed')
   expect((await database.query('select line from log'))[0]).toHaveLength(1)
+})
+
+test.runIf(programs)('on MariaDB, a prepared statement at a second database is checked like execute', async () => {
+  if (programs === undefined) return
+  const { url } = running.adopt(await startMysqlDatabase(programs, 'shop'), (database) => database.stop())
+  const database = closed(createPool(url))
+  database.on('connection', (one) => one.query('set session transaction isolation level read committed'))
+  await database.query('create table log (line text)')
+  const other = closed(await createConnection(new URL('/information_schema', url).href))
+  const [read, write] = [await other.prepare('select ?'), await other.prepare('insert into shop.log values (?)')]
+  await using service = await startService({ name: 'shop', database, signals: [] })
+  const run = (work: () => unknown) => service.transaction(work).then(() => 'committed', stackOf)
+  const writeInCallback = () =>
+    new Promise((resolve) => Object(read).statement.execute([1], () => resolve(write.execute(['callback']))))
+  expect(await run(() => write.execute(['promise']))).toContain('to another database')
+  expect(await run(writeInCallback)).toContain('to another database')
+  expect(await run(() => read.execute([1]))).toBe('committed')
+  expect(await run(() => outside(() => write.execute(['outside'])))).toBe('committed')
+  expect((await database.query('select line from log'))[0]).toEqual([{ line: 'outside' }])
 })

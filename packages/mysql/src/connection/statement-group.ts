@@ -2,8 +2,8 @@
 // pipeline of `mysql2` cannot be used for that, because it stops inside a transaction. `multipleStatements` is not used
 // either, because it would apply to the application's statements too.
 import type { Duplex } from 'node:stream'
-import mysql2, { type Connection as Client, type QueryOptions } from 'mysql2'
-import type { Callback, ClientCall } from '../branch/client-call.ts'
+import type { Connection as Client, QueryOptions } from 'mysql2'
+import { type Callback, type ClientCall, createQuery } from '../branch/client-call.ts'
 
 /** A command of the driver. */
 interface Command {
@@ -20,11 +20,6 @@ interface Driver {
   readonly stream: Duplex
   addCommand(command: Command): unknown
 }
-
-type CreateQuery = (options: QueryOptions, values: unknown, callback: Callback, config: object) => Command
-
-/** The types of `mysql2` do not declare this export. */
-const createQuery = Reflect.get(mysql2, 'createQuery') as CreateQuery
 
 /**
  * Statements that are sent in one write. Each gets its own reply, and **a failed one does not stop the next**.
@@ -46,7 +41,7 @@ export class StatementGroup implements Command {
       return command
     }
     const query = (options: QueryOptions, values: unknown, callback: Callback): Command =>
-      addCommand(createQuery(options, values, callback, config))
+      addCommand(createQuery(options, values, callback, config) as Command)
     this.sender = { config, query, addCommand } as unknown as Client
   }
 
@@ -82,7 +77,7 @@ export class StatementGroup implements Command {
 export function hasGroupMembers(client: Client): boolean {
   if (typeof createQuery !== 'function' || typeof Reflect.get(client, 'sequenceId') !== 'number') return false
   const callback = (): void => undefined
-  const command = createQuery({ sql: '' }, undefined, callback, client.config)
+  const command = createQuery({ sql: '' }, undefined, callback, client.config) as Command
   return typeof command.execute === 'function' && command.onResult === callback
 }
 
