@@ -6,6 +6,7 @@ import {
   findDifferences,
   findUnexpectedEnds,
   type RowChange,
+  refusedIndependentCommit,
   type StepResult,
 } from './comparison.ts'
 
@@ -37,7 +38,7 @@ test.each<[string, Partial<StepResult>, string]>([
   ['a lost write of the second service', { ledgerEntries: 0 }, 'the ledger has 0 new rows, not 1'],
   ['a row after an abort', { aborted: { ...cleanAbort, rows: [payment] } }, 'left after the abort: added payment'],
   ['a ledger entry after an abort', { aborted: { ...cleanAbort, ledgerEntries: 1 } }, '1 rows of the ledger'],
-  ['an abort that was not the forced one', { aborted: nothing }, '0 of 1 transactions got as far as the forced abort'],
+  ['an abort that was not the forced one', { aborted: nothing }, 'refused before the forced abort'],
   ['a missing step', { name: 'another' }, 'the step has not run'],
 ])('the comparison notices %s', (_, step, report) => {
   expect(compare({}, step)).toContain(report)
@@ -67,6 +68,16 @@ test('an accepted difference hides only itself, and must occur', () => {
   expect(compare({}, { rows: [], ledgerEntries: 0 }, { acceptedDifferences })).toContain('the ledger has 0')
   expect(compare({ name: 'buy' }, { name: 'buy', rows: [] }, { acceptedDifferences })).toContain('only without Verdict')
   expect(compare({}, {}, { acceptedDifferences })).toContain('has not occurred')
+})
+
+test('an accepted refusal must have its error, and leave nothing', () => {
+  const accepting = { acceptedDifferences: [{ step: 'pay', difference: refusedIndependentCommit, reason: 'A test.' }] }
+  const errors = ['BranchMisuseError: Code wrote or locked rows through the pool, or in a second transaction']
+  const refused = { ...nothing, responses: [{ error: 'Failed' }], errors }
+  expect(compare({}, { ...refused, aborted: refused }, accepting)).toBe('')
+  expect(compare({}, { ...refused, errors: ['A timeout'] }, accepting)).toContain('nothing written: A timeout')
+  expect(compare({}, { ...refused, rows: [payment] }, accepting)).toContain('response:')
+  expect(compare({}, { ...refused, aborted: { ...refused, rows: [payment] } }, accepting)).toContain('left after')
 })
 
 test('an update is a removed and an added row, and equal rows count one by one', () => {

@@ -54,6 +54,9 @@ export interface ComparisonRules {
   readonly acceptedDifferences: readonly AcceptedDifference[]
 }
 
+/** Matches only the refusal of a write that asks to commit independently of an open inner transaction. */
+export const refusedIndependentCommit = /^refused .*Code wrote or locked rows through the pool, or in a second/s
+
 const randomText = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\dA-HJKMNP-TV-Z]{26}|\b[\da-f]{24,}\b|eyJ[\w.-]{40,}/g
 const time = /\d{4}-\d\d-\d\d[T ]\d\d:[\d:.]+(?:Z|\+00:00)?/g
 /** How many characters a report shows before and after the first difference of two texts. */
@@ -94,7 +97,8 @@ export function findDifferences(
     step === name && difference.test(line)
   const unexpected = found.flatMap(({ name, lines, errors }) => {
     const rest = lines.filter((line) => !rules.acceptedDifferences.some((one) => accepts(one, name, line)))
-    return rest.length === 0 ? [] : [name, ...rest, ...new Set(errors)].join('\n  ')
+    const causes = errors.filter((error) => !rest.some((line) => line.includes(error)))
+    return rest.length === 0 ? [] : [name, ...rest, ...new Set(causes)].join('\n  ')
   })
   const outdated = rules.acceptedDifferences
     .filter((one) => !found.some(({ name, lines }) => lines.some((line) => accepts(one, name, line))))
@@ -115,16 +119,15 @@ function compareStep(plain: StepResult, other: StepResult, rules: ComparisonRule
   if (aborted !== undefined) {
     lines.push(...showRows(aborted).map((row) => `left after the abort: ${row}`))
     if (aborted.ledgerEntries > 0) lines.push(`left after the abort: ${aborted.ledgerEntries} rows of the ledger`)
-    if (aborted.forcedAborts !== commits)
-      lines.push(`${aborted.forcedAborts} of ${commits} transactions got as far as the forced abort`)
+    if (aborted.forcedAborts !== commits) lines.push(`refused before the forced abort: ${aborted.errors.join('\n')}`)
   }
+
+  const isRefused = commits > 0 && other.responses.every((response) => 'error' in response)
+  if (isRefused && other.rows.length === 0 && other.ledgerEntries === 0)
+    return [...lines, `refused with nothing written: ${other.errors.join('\n') || show(other.responses)}`]
 
   const [expected, actual] = [show(plain.responses), show(other.responses)]
   if (expected !== actual) lines.push(`response: ${firstDifference(expected, actual)}`)
-  // The rows of a step that has failed only here would bury its error.
-  const isRefused = commits > 0 && other.responses.every((response) => 'error' in response)
-  if (isRefused && other.rows.length === 0 && other.ledgerEntries === 0) return lines
-
   lines.push(...compareRows(showRows(plain), showRows(other)))
   if (other.ledgerEntries !== commits) lines.push(`the ledger has ${other.ledgerEntries} new rows, not ${commits}`)
   return lines

@@ -1,5 +1,6 @@
 // Editors write a blog with versions and locales, users log in, and hooks and jobs use the database.
 
+import { refusedIndependentCommit } from '../harness/comparison.ts'
 import type { Scenario, Steps } from '../harness/scenario.ts'
 import { payload as application, type BulkResult, type Document, type Payload } from './application.ts'
 
@@ -171,6 +172,13 @@ const scenario: Scenario<Payload> = {
       step: 'log in with a wrong password',
       difference: /^only without Verdict: \w+ users /,
       reason: 'Payload counts the failed login and then throws. The error aborts the transaction, with that count.',
+    },
+    {
+      step: 'a hook waits for a second transaction',
+      difference: refusedIndependentCommit,
+      reason:
+        'Without the request, the write of the hook commits independently of the open transaction. ' +
+        'A branch cannot commit a part of its work, so Verdict refuses that, as docs/reference/queries.md says.',
     },
   ],
 

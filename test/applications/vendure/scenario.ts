@@ -1,5 +1,6 @@
 // An administrator sets up two channels, and customers buy in both, all through Vendure's GraphQL APIs.
 
+import { refusedIndependentCommit } from '../harness/comparison.ts'
 import type { Scenario, Steps } from '../harness/scenario.ts'
 import { administrator, vendure } from './application.ts'
 
@@ -133,9 +134,8 @@ async function fillCatalog(admin: Actor) {
   )
   await admin.fail('update a missing product', /No Product/, 'updateProduct(input: { id: 999, enabled: false }) { id }')
   const inKitchen = operation('facet-value-filter', { facetValueIds: `["${kitchen}"]`, containsAny: 'false' })
-  // With the first collection, Vendure creates the root of all collections in a second transaction.
   const collection = await admin.write(
-    'create a collection',
+    'create the first collection',
     `createCollection(input: { filters: [${inKitchen}], ${page('Kitchen')} }) { id breadcrumbs { slug } }`,
   )
   await admin.write(
@@ -276,7 +276,15 @@ const scenario: Scenario<string> = {
   // Subscribers add their jobs in parallel, each with a copy of the cached session.
   randomKeys: /^(?:session|session\.token|passwordHash|job_record\.id|_session)$/,
   orderedLists: /^(?:items|lines|breadcrumbs)$/,
-  acceptedDifferences: [],
+  acceptedDifferences: [
+    {
+      step: 'create the first collection',
+      difference: refusedIndependentCommit,
+      reason:
+        'Vendure creates the root collection in a second transaction, so that it survives a rollback, and caches it. ' +
+        'A branch cannot commit a part of its work, so Verdict refuses that, as docs/reference/queries.md says.',
+    },
+  ],
 
   async play(steps, url) {
     const act: Act = (client) => actAs(client, steps, url)
