@@ -160,6 +160,7 @@ const withoutAlert = [
   'docs/operate/backup-and-restore.md',
   'docs/operate/monitoring.md',
   'docs/operate/releases.md',
+  'docs/operate/runbooks/marked-copy.md',
   'docs/operate/runbooks/nats-unreachable.md',
   'docs/operate/runbooks/not-decided.md',
   'docs/operate/runbooks/other-store.md',

@@ -150,6 +150,11 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
     'unhealthy',
     'act paused payments two-primaries',
   ],
+  'only an instance on a marked copy': [
+    running({ pause: { code: 'marked-copy', message: 'It uses db7.' } }),
+    'unhealthy',
+    'act paused payments marked-copy',
+  ],
   'a preview release beside a working instance': [
     service([instance(), instance({ pause: { code: 'paused', message: 'It was paused.' } })]),
     'healthy',

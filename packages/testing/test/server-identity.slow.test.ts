@@ -3,7 +3,7 @@ import { cpSync } from 'node:fs'
 import { mysql } from '@verdict/mysql'
 import { defineParticipant, type Resource, type StoreIdentity } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
-import { participantName } from '@verdict/protocol'
+import { type Epoch, type GroupId, participantName } from '@verdict/protocol'
 import { createConnection } from 'mysql2/promise'
 import { expect, test } from 'vitest'
 import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
@@ -37,6 +37,20 @@ test('R9: the server of PostgreSQL is equal for all roles and time zones, and ch
   expect(await identityOf(postgres({ connectionString: server.url }))).toEqual(first)
   await server.restart()
   expectSameStoreOnOtherServers([first, await identityOf(postgres({ connectionString: server.url }))])
+})
+
+test('a primary that has lost its synchronous standby reports no commit if the wait is cancelled', async () => {
+  await using server = await startPostgres()
+  await identityOf(postgres({ connectionString: server.url }))
+  await query(server, `alter system set synchronous_standby_names = 'promoted'`)
+  await server.restart()
+  const resource = postgres({ connectionString: server.url })
+  await resource.start({ participant: participantName('payments') })
+  await using _started = { [Symbol.asyncDispose]: () => resource.stop() }
+  const raised = resource.raiseFloor('probe_aaaaaaaaaaaaa' as GroupId, 1 as Epoch).catch(String)
+  const cancel = `select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep' and query like '%verdict.floor%'`
+  await expect.poll(() => query(server, cancel)).toHaveLength(1)
+  expect(await raised).toContain('was cancelled')
 })
 
 test('an instance behind PgBouncer has the same server as one with a direct connection', async ({ skip }) => {

@@ -1,6 +1,7 @@
 import { connect } from '@verdict/client'
 import { mysql } from '@verdict/mysql'
 import { defineParticipant, type Resource, refuse } from '@verdict/participant'
+import { hasCopyMark } from '@verdict/participant/internal'
 import { postgres } from '@verdict/postgres'
 import { decodePacket, participantName } from '@verdict/protocol'
 import { systemRandom } from '@verdict/runtime'
@@ -61,7 +62,7 @@ const losingStoreChecks =
     })
 
 /**
- * Tests `verdict service recover` with a real `verdict server`.
+ * Tests `verdict service recover` and `verdict store accept` with a real `verdict server`.
  * @param promoteCopy returns a server with the same data and prepared branches, and another history
  * @param clone returns a second server with the same data, prepared branches and history
  */
@@ -86,14 +87,16 @@ export function describeRecover<S extends Server>(
   }
 
   /** Runs a command in this process, and returns its exit code followed by its output. */
-  async function runWith(open: typeof withGroupClient, as: string, ...args: string[]): Promise<string> {
+  async function runCommand(args: readonly string[], open = withGroupClient): Promise<string> {
     const output: string[] = []
     const write = (text: string): void => void output.push(text)
     const terminal = { ...processTerminal, out: write, err: write }
     const context = { terminal, wallMs: Date.now, random: systemRandom, withGroupClient: open }
-    return `${await runProgram([...args, '--servers', token(as), '--timeout', '30'], '0.0.0', context)} ${output.join('')}`
+    return `${await runProgram(args, '0.0.0', context)} ${output.join('')}`
   }
 
+  const runWith = (open: typeof withGroupClient, as: string, ...args: string[]) =>
+    runCommand([...args, '--servers', token(as), '--timeout', '30'], open)
   const run = (as: string, ...args: string[]) => runWith(withGroupClient, as, ...args)
   const recover = (name: string, url: string, ...more: string[]) =>
     run(name, 'service', 'recover', name, '--database', url, ...more)
@@ -226,6 +229,13 @@ export function describeRecover<S extends Server>(
     expect(await recover('followed', asUser(copy, 'app'))).toMatch(/^1 .*is a replica/)
     await sql(copy, 'stop replica')
     expect(await recover('followed', copy)).toMatch(/^1 .*is a replica/)
+    // This login cannot see the replication, which is no proof that there is none.
+    if (!isMariaDb) await sql(copy, 'revoke replication client on *.* from app@localhost')
+    expect(await recover('followed', asUser(copy, 'app'))).toMatch(/^1 .*may not check whether/)
+    expect(await prepared(replica.url, 'followed')).toBe(1)
+    // A promoted replica can be accepted with the service's own login.
+    expect(await runCommand(['store', 'accept', 'followed', '--database', asUser(copy, 'app')])).toMatch(/^0 /)
+    if (!isMariaDb) await sql(copy, 'grant replication client on *.* to app@localhost')
     await sql(copy, 'start replica')
     await sql(url, follow(replica))
     expect(await recover('followed', url)).toMatch(/^0 .*\ncommitted /)
@@ -357,11 +367,43 @@ export function describeRecover<S extends Server>(
     expect(await recover('proxied', urlOf(proxy, 'proxied'), '--proxy', 'session')).toMatch(/^0 .*\ncommitted /)
   })
 
+  test('R9: a copy stays refused without the original, until the command of its error has run', async () => {
+    const url = await createDatabase('copied')
+    using _ = collectWarnings() // one process serves both instances
+    const errors: string[] = []
+    const serveOn = (resource: Database) =>
+      defineParticipant({ name: 'copied', resource, operations: { ping() {} } }).serve({
+        servers: token('copied'),
+        onEvent: (event) => void (event.kind === 'failed' && errors.push(String(event.error))),
+      })
+    await using live = await serveOn(resourceAt(url))
+    await using copy = await clone(server)
+    const copyUrl = urlOf(copy, 'copied')
+    const resource = resourceAt(copyUrl)
+    await using preview = await serveOn(resource)
+    await expect.poll(async () => hasCopyMark(await resource.floors())).toBe(true)
+    await Promise.all([live.stop(), preview.stop()])
+
+    await using restarted = await serveOn(resourceAt(copyUrl))
+    const command = /`verdict (store accept .*?)`/.exec(errors.at(-1) ?? '')?.[1]?.split(' ') ?? []
+    const unconfirmed = command.filter((word) => word !== '--yes')
+    await expect.poll(() => run('alice', 'status')).toMatch(/marked as a copy.*verdict store accept copied/s)
+    onTestFinished(() => void vi.unstubAllEnvs())
+    vi.stubEnv('DATABASE_URL', url)
+    expect(await runCommand(command)).toMatch(/^0 Nothing was changed.* is not marked/)
+    vi.stubEnv('DATABASE_URL', copyUrl)
+    expect(await runCommand(unconfirmed)).toMatch(/^5 .*add --yes/)
+    expect(restarted.isReady).toBe(false)
+    expect(await runCommand(command)).toMatch(/^0 Accepted/)
+    await expect.poll(() => restarted.isReady, { timeout: 30_000 }).toBe(true)
+  }, 180_000)
+
   test('the command creates no table in a wrong database', async () => {
     const url = await createDatabase('bare')
     const tables = () => sql(url, 'select count(*) from information_schema.tables')
     const before = await tables()
     expect(await recover('bare', url)).toMatch(/^1 .*does not have Verdict's tables/)
+    expect(await runCommand(['store', 'accept', 'bare', '--database', url, '--yes'])).toMatch(/^1 .*does not have/)
     expect(await tables()).toEqual(before)
   })
 

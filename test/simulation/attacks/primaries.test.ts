@@ -1,6 +1,7 @@
 // Restarts, failovers and physical copies, which all have the same store on another running server.
 import type { StoreIdentity } from '@verdict/participant'
-import { ownerName } from '@verdict/protocol'
+import { hasCopyMark, setCopyMark } from '@verdict/participant/internal'
+import { type Epoch, type GroupId, ownerName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import type { Retention } from './group.ts'
@@ -21,10 +22,33 @@ const checkedMs = 6_500
 
 type Reached = StoreIdentity | 'refuses' | 'hangs'
 
+/** The floors of one server. The instances share all other data. A restart keeps the first word of a server's name. */
+class Floors {
+  readonly #floors = new Map<GroupId, Epoch>()
+  commits: 'succeed' | 'fail' | 'hang' = 'succeed'
+
+  get isMarked(): boolean {
+    return hasCopyMark(this.#floors)
+  }
+
+  async floors(): Promise<ReadonlyMap<GroupId, Epoch>> {
+    return new Map(this.#floors)
+  }
+
+  async raiseFloor(group: GroupId, floor: Epoch): Promise<'raised' | 'stood'> {
+    if (this.commits === 'hang') await new Promise(() => undefined)
+    if (this.commits === 'fail') throw new Error('the commit has failed')
+    if (floor <= (this.#floors.get(group) ?? 0)) return 'stood'
+    this.#floors.set(group, floor)
+    return 'raised'
+  }
+}
+
 /** Starts one instance of beta on each store. A script changes what their addresses reach. */
 async function setUp(stores: readonly StoreIdentity[], retention?: Retention) {
   const reached: Reached[] = [...stores]
   const state = { next: [...stores.keys()], looks: 0, failingLooks: 0 }
+  const data = { blue: new Floors(), green: new Floors() }
   const stage = await Stage.set({
     retention,
     services: {
@@ -42,6 +66,12 @@ async function setUp(stores: readonly StoreIdentity[], retention?: Retention) {
           }
           resource.start = async (context) => ({ ...(await start(context)), store: await identify() })
           resource.identify = identify
+          if (stores.length > 1) {
+            const floors = async (): Promise<Floors> =>
+              (await identify()).server?.startsWith('green') ? data.green : data.blue
+            resource.floors = async () => (await floors()).floors()
+            resource.raiseFloor = async (group, floor) => (await floors()).raiseFloor(group, floor)
+          }
           resource.look = (id) => {
             state.looks += 1
             return state.failingLooks-- > 0 ? Promise.reject(new Error('connection lost')) : look(id)
@@ -61,7 +91,7 @@ async function setUp(stores: readonly StoreIdentity[], retention?: Retention) {
     return stage.simulation.nowMs - sinceMs
   }
   const isReady = (number: number): boolean | undefined => stage.beta.serving.get(`beta-${number}`)?.isReady
-  return { stage, reached, state, restart, isReady }
+  return { stage, reached, state, data, restart, isReady }
 }
 
 /** Commits transfers, and returns the instances of beta that have run them. */
@@ -133,7 +163,8 @@ test('a refused instance joins as soon as the running one has followed the failo
 })
 
 test('R9: a refused instance outwaits restarts of the original, and joins once that is gone', async () => {
-  const { stage, reached, restart, isReady } = await setUp([blue, blue])
+  const { stage, reached, data, restart, isReady } = await setUp([blue, blue])
+  data.blue.commits = 'fail'
   await restart(2, green)
   reached[0] = 'refuses'
   await stage.pass(120_000)
@@ -150,8 +181,111 @@ test('R9: a refused instance outwaits restarts of the original, and joins once t
   expect(await workers(stage)).toEqual(['beta-2'])
 })
 
+/** Starts the second instance on a copy, while the first one works on the original. */
+async function setUpMarkedCopy(stores = [blue, blue]) {
+  const scene = await setUp(stores)
+  await scene.restart(2, green)
+  await scene.stage.pass(500)
+  expect([scene.data.blue.isMarked, scene.data.green.isMarked]).toEqual([false, true])
+  return scene
+}
+
+test('R9: a copy that has seen the original commit stays refused however long that is gone', async () => {
+  const { stage, restart, isReady } = await setUpMarkedCopy()
+  stage.beta.crash(1)
+  await stage.pass(300_000)
+  expect(isReady(2)).toBe(false)
+  expect(String(stage.beta.failures.at(-1)?.error)).toMatch(/has kept committing.*verdict store accept beta --database/)
+  await restart(2, on('green again'))
+  await stage.pass(120_000)
+  expect(isReady(2)).toBe(false)
+  await restart(1, blue)
+  expect(await workers(stage)).toEqual(['beta-1'])
+})
+
+test('R9: instances that start together on a marked copy free neither it nor each other', async () => {
+  const { stage, reached, state, data, isReady } = await setUpMarkedCopy()
+  reached.fill(green)
+  state.next.push(0, 1)
+  for (const number of [1, 2]) stage.beta.restart(number)
+  await stage.pass(120_000)
+  expect([isReady(1), isReady(2), data.green.isMarked]).toEqual([false, false, true])
+})
+
+test('R9: the original works if it starts together with a marked copy', async () => {
+  const { stage, state, isReady } = await setUpMarkedCopy()
+  for (let round = 0; round < 6; round += 1) {
+    state.next.push(0, 1)
+    for (const number of [1, 2]) stage.beta.restart(number)
+    await stage.pass(11_000)
+    expect([isReady(1), isReady(2)]).toEqual([true, false])
+  }
+})
+
+test('R9: a copy that cannot store its mark stays refused, and stores it later', async () => {
+  const { stage, data, restart, isReady } = await setUp([blue, blue])
+  data.green.commits = 'fail'
+  await restart(2, green)
+  await stage.pass(500)
+  stage.beta.crash(1)
+  await stage.pass(120_000)
+  data.green.commits = 'succeed'
+  await stage.pass(checkedMs)
+  expect([isReady(2), data.green.isMarked]).toEqual([false, true])
+})
+
+test('an operator frees a marked store within seconds, but not while the other primary is in use', async () => {
+  const { stage, data, isReady } = await setUpMarkedCopy()
+  await setCopyMark(data.green, false)
+  await stage.pass(11_000)
+  expect([isReady(2), data.green.isMarked]).toEqual([false, true])
+  stage.beta.crash(1)
+  await stage.pass(11_000)
+  await setCopyMark(data.green, false)
+  await stage.until(() => isReady(2) === true, 10_000)
+  expect(await workers(stage)).toEqual(['beta-2'])
+})
+
+test.each(['fail', 'hang'] as const)("a failover recovers by itself if the old primary's commits %s", async (how) => {
+  const { stage, data, restart, isReady } = await setUp([blue, blue])
+  data.blue.commits = how
+  await restart(2, green)
+  await stage.pass(20_000)
+  stage.beta.crash(1)
+  await stage.until(() => isReady(2) === true, 70_000)
+  expect(data.green.isMarked).toBe(false)
+})
+
+test('a working instance that has followed its address clears the mark there, also after a failure', async () => {
+  const { stage, reached, data, restart, isReady } = await setUpMarkedCopy()
+  stage.beta.crash(2)
+  data.green.commits = 'fail'
+  reached[0] = green
+  await stage.pass(checkedMs)
+  data.green.commits = 'succeed'
+  await stage.pass(checkedMs)
+  expect(await restart(1, green)).toBeLessThan(500)
+  expect(isReady(1)).toBe(true)
+})
+
+test('an instance that joins a working instance on a marked store clears the mark at once', async () => {
+  const { data, restart, isReady } = await setUp([blue, blue])
+  await setCopyMark(data.blue, true)
+  expect(await restart(2, blue)).toBeLessThan(500)
+  expect([isReady(2), data.blue.isMarked]).toEqual([true, false])
+})
+
+test('an ordinary start after a restart of the database writes neither a probe nor a mark', async () => {
+  const { stage, reached, data, restart } = await setUp([blue, blue])
+  reached[0] = on('blue again')
+  await restart(2, on('blue again'))
+  await stage.pass(11_000)
+  expect([...(await data.blue.floors()).keys()].filter((group) => group !== stage.group.id)).toEqual([])
+})
+
 test('R9: an instance that has taken over reports it if the other primary comes back, but not for a restart', async () => {
-  const { stage, reached, restart, isReady } = await setUp([blue, blue])
+  const { stage, reached, data, restart, isReady } = await setUp([blue, blue])
+  data.blue.commits = 'fail'
   /** Watches the status for a while, and returns all urgent findings so far. */
   async function findings(): Promise<string[]> {
     const subject = under.status(stage.group.id, stage.group.leader.name, ownerName('ops'))
@@ -184,7 +318,8 @@ test('R9: an instance that has taken over reports it if the other primary comes 
 })
 
 test('R9: a refused instance does not join because it has lost NATS', async () => {
-  const { stage, restart, isReady } = await setUp([blue, blue])
+  const { stage, data, restart, isReady } = await setUp([blue, blue])
+  data.blue.commits = 'fail'
   await restart(2, green)
   const { bus } = stage.beta.instance(2).world
   bus.trouble = () => 'The connection is lost.'
@@ -197,7 +332,8 @@ test('R9: a refused instance does not join because it has lost NATS', async () =
 })
 
 test('R9: a refused instance neither acknowledges nor votes, and ends its prepared branches once it joins', async () => {
-  const { stage, restart } = await setUp([blue, blue])
+  const { stage, data, restart } = await setUp([blue, blue])
+  data.blue.commits = 'fail'
   stage.beta.crash(2)
   const stopLosing = stage.wire.lose('outcome to beta')
   const transfer = stage.client.transfer('alpha', 'beta')

@@ -74,6 +74,13 @@ export function withGroupOptions(command: Command): Command {
   return withRequestOptions(command).addOption(groupOption())
 }
 
+/** Adds the options for the connection to the database of a service. */
+export function withDatabaseOptions(command: Command): Command {
+  return command
+    .requiredOption('--database <url>', "the URL of the service's database, or the name of a variable that contains it")
+    .addOption(new Option('--proxy <mode>', "as in the service's options for PostgreSQL").choices(['session']))
+}
+
 /** Adds the options of an operator command: `--by`, `--because` and `--yes`. */
 export function withDecisionOptions(command: Command): Command {
   return withRequestOptions(command)

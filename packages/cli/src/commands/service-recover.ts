@@ -1,18 +1,13 @@
 import { CommandError, typedName } from '@verdict/admin'
-import type { Resource } from '@verdict/participant'
 import { type RecoveredBranch, recoverBranches } from '@verdict/participant/internal'
 import { type InstanceId, makeToken, namespace, participantName } from '@verdict/protocol'
-import { envText } from '@verdict/runtime'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { count } from '../findings/finding.ts'
-import { isMysqlUrl } from '../requests/database.ts'
+import { type DatabaseOptions, resourceOf } from '../requests/database.ts'
 import type { GroupOptions } from './options.ts'
 
-export interface RecoverOptions extends GroupOptions {
-  readonly database: string
+export interface RecoverOptions extends GroupOptions, DatabaseOptions {
   readonly wait: number
-  readonly durability?: 'trust-storage' | 'weak'
-  readonly proxy?: 'session'
 }
 
 /** Runs `verdict service recover`. */
@@ -58,13 +53,4 @@ export async function recover(context: CommandContext, name: string, options: Re
 
 function describeBranch({ id, result, note }: RecoveredBranch): string {
   return `${result.padEnd(9)}  ${id}${note === undefined ? '' : `  ${note}`}\n`
-}
-
-async function resourceOf({ database, durability, proxy }: RecoverOptions): Promise<Resource<object>> {
-  const url = envText(process.env[database] ?? database)
-  const common = { capacity: 1, ...(durability && { durability }) }
-  if (isMysqlUrl(url)) return (await import('@verdict/mysql')).mysql({ ...common, uri: url })
-  if (!/^postgres(ql)?:\/\//i.test(url))
-    throw new CommandError('usage', '--database needs a postgres:// or mysql:// URL, or a variable that contains one.')
-  return (await import('@verdict/postgres')).postgres({ ...common, connectionString: url, ...(proxy && { proxy }) })
 }

@@ -15,6 +15,7 @@ import {
   type GroupOptions,
   groupOption,
   seconds,
+  withDatabaseOptions,
   withDecisionOptions,
   withGroupOptions,
 } from './options.ts'
@@ -39,12 +40,10 @@ export function defineServiceCommand(services: Command, context: CommandContext)
   withGroupOptions(services.command('list [name]'))
     .description('show the instance lists of service discovery; `verdict status` lists the participants')
     .action((name: string | undefined, options: GroupOptions) => list(context, name, options))
-  withGroupOptions(services.command('recover <participant>'))
+  withDatabaseOptions(withGroupOptions(services.command('recover <participant>')))
     .description("apply the group's outcomes to the prepared branches of a service; needs that service's token")
-    .requiredOption('--database <url>', "the URL of the service's database, or the name of a variable that contains it")
     .option('--wait <seconds>', 'how long to wait for transactions that are undecided', seconds, 30)
     .addOption(new Option('--durability <kind>', "as in the service's options").choices(['trust-storage', 'weak']))
-    .addOption(new Option('--proxy <mode>', "as in the service's options for PostgreSQL").choices(['session']))
     .addHelpText('after', '\nExample:\n  verdict service recover stock --database DATABASE_URL')
     .action(async (name: string, options: RecoverOptions) =>
       (await import('./service-recover.ts')).recover(context, name, options),

@@ -13,7 +13,8 @@ import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { requestServices } from '../requests/instances.ts'
 import type { Paint } from '../terminal/terminal.ts'
-import { type DecisionOptions, groupOption, withDecisionOptions } from './options.ts'
+import { type DecisionOptions, groupOption, withDatabaseOptions, withDecisionOptions } from './options.ts'
+import type { AcceptOptions } from './store-accept.ts'
 import { type ShownResolution, showResolution } from './transaction.ts'
 
 interface MovedOptions extends DecisionOptions {
@@ -33,7 +34,7 @@ const repeatMs = 3_600_000
 const cutOffWarning =
   "An instance with duringOutage: 'local' keeps writing to the database that is left while it is cut off from the servers. Stop every instance, or make that database read-only."
 
-/** Defines `verdict store moved` and `verdict store back`. */
+/** Defines `verdict store moved`, `back` and `accept`. */
 export function defineStoreCommand(store: Command, context: CommandContext): void {
   withDecisionOptions(store.command('moved <participant>'))
     .description('record that a participant has moved, so that it may start on a different database')
@@ -57,6 +58,13 @@ export function defineStoreCommand(store: Command, context: CommandContext): voi
       '\nExample:\n  verdict store back payments --by alice --because "the upgrade was cancelled" --yes',
     )
     .action((participant: string, options: BackOptions) => back(context, participant, options))
+  withDatabaseOptions(store.command('accept <participant>'))
+    .description('let a participant use a database that is marked as a copy; needs only a login to that database')
+    .option('--yes', 'confirm the change; without it, the command only shows whether the database is marked')
+    .addHelpText('after', '\nExample:\n  verdict store accept payments --database DATABASE_URL --yes')
+    .action(async (participant: string, options: AcceptOptions) =>
+      (await import('./store-accept.ts')).accept(context, participant, options),
+    )
 }
 
 async function moved(context: CommandContext, name: string, options: MovedOptions): Promise<void> {

@@ -57,6 +57,16 @@ export function refusedStores({ refusedStores: stores = [] }: StatusReport): rea
   }))
 }
 
+function acceptAdvice(participant: string): Pick<Finding, 'command' | 'manual'> {
+  return {
+    command: {
+      text: `verdict store accept ${participant} --database DATABASE_URL`,
+      effect: `Lets ${participant} work on the database whose address is in DATABASE_URL. It copies no data. Without \`--yes\` it only shows whether that database is marked.`,
+    },
+    manual: 'docs/operate/runbooks/marked-copy.md',
+  }
+}
+
 type Explanation = Pick<Finding, 'action' | 'command' | 'data' | 'manual'> & { readonly cause?: string }
 
 const compareData =
@@ -74,8 +84,14 @@ const explanations: Readonly<Partial<Record<string, (participant: string) => Exp
   'two-primaries': (participant) => ({
     cause: 'its database and that of a running instance are separate copies',
     data: 'Safe, if the running instances use the right database.',
-    action: `Stop the instance or the database server that ${participant} should not use. An instance on a copy takes over if the others are gone for a minute.`,
-    ...runbook,
+    action: `Stop the instance or the database server that ${participant} should not use. If the running instances were the wrong ones, and this instance does not join after they have stopped, accept its database:`,
+    ...acceptAdvice(participant),
+  }),
+  'marked-copy': (participant) => ({
+    cause: 'its database is marked as a copy',
+    data: 'Safe, as long as the service does not run on this database, which may lack committed transactions.',
+    action: `If this is a preview or a staging system, stop it, and start ${participant} on its real database. Only if this database is the right one, compare its data with the other one, and accept it:`,
+    ...acceptAdvice(participant),
   }),
   'store-left': (participant) => ({
     cause: 'it runs on a database that was declared as left',

@@ -1,4 +1,5 @@
 import { CommandError } from '@verdict/admin'
+import type { Resource } from '@verdict/participant'
 import { examineServer, faultInAddress, honouringClient, tlsOfClient, unreached } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
@@ -11,6 +12,31 @@ const timeoutMs = 5_000
 /** Whether a URL names a MySQL or MariaDB database. */
 export function isMysqlUrl(url: string): boolean {
   return /^(mysql2?|mariadb):\/\//i.test(url)
+}
+
+/** The options of a command that connects to the database of a service. */
+export interface DatabaseOptions {
+  /** A URL, or the name of a variable that contains one. */
+  readonly database: string
+  readonly durability?: 'trust-storage' | 'weak'
+  readonly proxy?: 'session'
+}
+
+/**
+ * Creates the resource, not yet started, for the database of a service.
+ * @throws CommandError if the options name no database
+ */
+export async function resourceOf(
+  { database, durability, proxy }: DatabaseOptions,
+  ofPostgres: { readonly preparedTransactions?: false } = {},
+): Promise<Resource<object>> {
+  const url = envText(process.env[database] ?? database)
+  const common = { capacity: 1, ...(durability && { durability }) }
+  if (isMysqlUrl(url)) return (await import('@verdict/mysql')).mysql({ ...common, uri: url })
+  if (!/^postgres(ql)?:\/\//i.test(url))
+    throw new CommandError('usage', '--database needs a postgres:// or mysql:// URL, or a variable that contains one.')
+  const { postgres } = await import('@verdict/postgres')
+  return postgres({ ...common, ...ofPostgres, connectionString: url, ...(proxy && { proxy }) })
 }
 
 /**
