@@ -257,10 +257,17 @@ export const formingMutants: readonly Mutant[] = [
   },
   {
     fault: 'an old group is raised although a replica is silent',
-    package: 'server',
-    code: '(report?.newestFormat ?? 1) >= leastFormat',
-    replacement: 'true',
+    package: 'coordinator',
+    code: 'matchIndex === 0 || isSilent',
+    replacement: 'isSilent',
     caughtBy: [inFile('test/processes/server/volumes', 'only when every replica has answered')],
+  },
+  {
+    fault: 'an old group of plain replicas keeps a format that accepts an empty database',
+    package: 'server',
+    code: '      leastFormat,\n',
+    replacement: '',
+    caughtBy: [inFile('test/processes/server/volumes', 'a plain replica raises')],
   },
   rule(
     'a group is founded on an unfit volume',

@@ -48,6 +48,6 @@ export const mysqlWaitMutants: readonly Mutant[] = [
     package: 'mysql',
     code: 'if (errorNumber(error) === errorNumbers.noPrivilege) connection.destroy()',
     replacement: '',
-    caughtBy: [inFile('test/processes/libraries/mysql-libraries', 'has the login that Knex computes by then')],
+    caughtBy: [inFile('test/processes/libraries/mysql-libraries', 'is replaced after its account has been dropped')],
   },
 ]

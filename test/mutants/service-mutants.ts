@@ -1,4 +1,4 @@
-import { conformance, histories, type Mutant, test } from './mutant.ts'
+import { conformance, histories, inFile, type Mutant, test } from './mutant.ts'
 
 const pool =
   'each branch finds the state of a new connection of its pool, whatever earlier branches did, and however they ended'
@@ -47,6 +47,27 @@ export const serviceMutants: readonly Mutant[] = [
     code: '? { ...options, tls: {} } : options',
     replacement: '? options : options',
     caughtBy: [test('service/https-origin', 'unless that is local')],
+  },
+  {
+    fault: 'connect accepts a NATS without TLS although joinHttp has an https: origin',
+    package: 'client',
+    code: 'declarations.hasSecureOrigin ?',
+    replacement: 'false ?',
+    caughtBy: [inFile('test/processes/end-to-end/https-origin', 'after joinHttp')],
+  },
+  {
+    fault: 'serve accepts a NATS without TLS although joinHttp has an https: origin',
+    package: 'participant',
+    code: 'declarations.hasSecureOrigin ?',
+    replacement: 'false ?',
+    caughtBy: [inFile('test/processes/end-to-end/https-origin', 'after joinHttp')],
+  },
+  {
+    fault: 'a late joinHttp sends a request to an https: origin over a NATS without TLS',
+    package: 'http',
+    code: 'declarations.plainConnections.size > 0',
+    replacement: 'false',
+    caughtBy: [inFile('test/processes/end-to-end/https-origin', 'was declared after connect')],
   },
   {
     fault: 'other users can read the folder of a new LMDB store',

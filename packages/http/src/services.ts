@@ -32,4 +32,5 @@ export function declareServices(services: object): void {
       )
   }
   declarations.services = all.toSorted((a, b) => b.prefix.length - a.prefix.length)
+  declarations.hasSecureOrigin = all.some(({ origin }) => origin.startsWith('https:'))
 }

@@ -5,6 +5,9 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setCopyMark } from '@verdict/participant/internal'
+import { postgres as postgresResource } from '@verdict/postgres'
+import { participantName } from '@verdict/protocol'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Cluster, canRunServers } from '../../../infra/servers/cluster.ts'
 import { type PostgresServer, postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
@@ -173,6 +176,15 @@ describe.skipIf(!canRun).each(['server', ...names])(`%s runs ${previousVersion}`
       })
       expect(JSON.parse(readFileSync(join(to, 'backup.json'), 'utf8')).dumps).toHaveLength(2)
     })
+  })
+
+  test.runIf(oldPart === 'stock')('the previous release starts on a database that is marked as a copy', async () => {
+    await services.stock.kill()
+    const resource = postgresResource({ connectionString: databaseOf('stock').url })
+    await resource.start({ participant: participantName('stock') })
+    await setCopyMark(resource, true).finally(() => resource.stop())
+    await startService('stock')
+    expect(await step('request')).toBe('committed')
   })
 
   test('the locks of a killed caller are released long before its time limit', async () => {

@@ -1,7 +1,7 @@
 import { connect, type Transaction, type Verdict } from '@verdict/client'
 import { type MysqlSession, mysql } from '@verdict/mysql'
 import { defineParticipant, type Resource } from '@verdict/participant'
-import type { LocalParticipant } from '@verdict/protocol'
+import { type LocalParticipant, participantName } from '@verdict/protocol'
 import { type InProcess, startInProcess } from '@verdict/testing'
 import { drizzle } from 'drizzle-orm/mysql2'
 import createKnex from 'knex'
@@ -225,6 +225,23 @@ describe.skipIf(programs === undefined)('on a server', () => {
     )
     expect(await notes()).toBe('a')
     await Promise.all([serving.stop(), knex.destroy(), sequelize.close()])
+  })
+
+  test('a look-up session is replaced after its account has been dropped', async () => {
+    let user = 'dropped'
+    await other.query('create user dropped, successor')
+    await other.query('grant all on *.* to dropped, successor')
+    const server = { host: '127.0.0.1', port: Number(new URL(url).port), database: 'shop' }
+    const knex = createKnex({ client: 'mysql2', connection: async () => ({ ...server, user }) })
+    const resource = mysql(knex, { allowRepeatableRead: true })
+    await resource.start({ participant: participantName('rotating') })
+    await using _started = { [Symbol.asyncDispose]: () => resource.stop().then(() => knex.destroy()) }
+    const listOnBothSessions = () => Promise.allSettled([resource.inDoubt(0, 1), resource.inDoubt(0, 1)])
+    await listOnBothSessions()
+    await other.query('drop user dropped')
+    user = 'successor'
+    await listOnBothSessions() // each session may fail once
+    expect(await listOnBothSessions()).toMatchObject([{ value: [] }, { value: [] }])
   })
 })
 

@@ -7,6 +7,8 @@ import { describe, expect, test } from 'vitest'
 import { Cluster, canRunServers } from '../../../infra/servers/cluster.ts'
 import type { Member } from '../../../infra/servers/member.ts'
 import { memoryFolder } from '../../../infra/servers/memory-folder.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { initGroup } from '../../../packages/cli/src/commands/group-init.ts'
 
 const patience = { timeout: 60_000 }
@@ -53,4 +55,14 @@ describe.skipIf(!canRunServers())('a server', { timeout: 180_000 }, () => {
     c.start()
     await expect.poll(() => Promise.all(cluster.members.map(formatAt)), patience).toEqual([4, 4, 4])
   })
+})
+
+test.skipIf(!canRunServers()).each([1, 3])('a plain replica raises its group from format %i to 4', async (format) => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-format-'))
+  const group = join(folder.path, 'group')
+  await initGroup({ ...makeManifest('main', ['n1'], systemRandom), format }, group)
+  await using nats = await startNats()
+  await using replica = replicaInGroup(group, 'n1', { VERDICT_NATS_URL: nats.url }).spawn()
+  const raised = (): string[] => replica.lines.filter((line) => line.includes("raised the group's format"))
+  await expect.poll(() => raised().at(-1), patience).toContain('"format":4')
 })

@@ -2,17 +2,27 @@ import type { ReplyAddress } from '@verdict/protocol'
 import { firstFormat, formatOf } from '../core/machine/format.ts'
 import { type LeaderContext, unanswered } from './leader-context.ts'
 
-/** Raises the format of a new group, so that no operator has to. This is the first command that the group records. */
-export function upgradeNewGroup(context: LeaderContext): void {
-  const { clock, space, manifest, settings, propose, observe } = context
-  const { format = firstFormat } = manifest
-  if (context.isStopped || formatOf(space) >= format) return
-  propose({ kind: 'upgrade', to: format }).then(
-    () => observe({ kind: 'upgraded', format }),
-    () => {
-      if (!context.isStopped) clock.after(settings.resendMs, () => upgradeNewGroup(context))
-    },
-  )
+/**
+ * Raises the format, so that no operator has to. A new group gets the format of its manifest with its first command. An
+ * older group gets `leastFormat` only once every member has replied, because an absent one may have an old release.
+ */
+export function upgradeUnasked(context: LeaderContext): void {
+  const { clock, space, manifest, leastFormat = firstFormat, replica, settings, propose, observe } = context
+  const { format: initial = firstFormat } = manifest
+  if (context.isStopped || formatOf(space) >= Math.max(initial, leastFormat)) return
+  const checkLater = (): void => {
+    if (!context.isStopped) clock.after(settings.resendMs, () => upgradeUnasked(context))
+  }
+  const isNew = formatOf(space) < initial
+  if (!isNew && replica.status().followers?.some(({ matchIndex, isSilent }) => matchIndex === 0 || isSilent)) {
+    checkLater()
+    return
+  }
+  const format = isNew ? initial : leastFormat
+  propose({ kind: 'upgrade', to: format }).then(() => {
+    observe({ kind: 'upgraded', format })
+    upgradeUnasked(context)
+  }, checkLater)
 }
 
 /**

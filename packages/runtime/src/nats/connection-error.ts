@@ -69,7 +69,7 @@ function explain(cause: unknown, login: string | undefined): string {
     return `the server's certificate is not trusted (${reason}). Set tls.caFile, or ${ca}, to the certificate of the authority that signed it. For \`verdict server\`, use the output of \`verdict token\` as the address instead.`
   }
   if (/'tls'/.test(reason)) {
-    return `the server does not offer TLS (${reason}). Enable TLS on the server, or remove the option tls and use nats:// instead of tls://. A service with an https: origin in calls needs TLS too, because its requests travel over NATS. If the network encrypts them, call an http: origin instead.`
+    return `the server does not offer TLS (${reason}). Enable TLS on the server, or remove the option tls and use nats:// instead of tls://. A service with an https: origin in calls needs TLS too, as does one that passes such an origin to joinHttp, because its requests travel over NATS. If the network encrypts them, call an http: origin instead.`
   }
   return `${reason}. Check the address, and that a server runs there and accepts this login.`
 }

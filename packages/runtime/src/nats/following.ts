@@ -2,7 +2,7 @@ import type { Bus, Reach } from '../bus.ts'
 import { hasBeacons, peerNameOf } from '../following/core/beacon.ts'
 import { FollowingBus } from '../following/following-bus.ts'
 import { systemClock, systemRandom } from '../system.ts'
-import { tokenTiming } from './access.ts'
+import { allowsPlainText, tokenTiming } from './access.ts'
 import { accessOf, ConnectedBus, connectFirst, type NatsOptions, openConnection, warnings } from './bus.ts'
 import { attemptUntil } from './cancellable-attempt.ts'
 import { readGreeting } from './greeting.ts'
@@ -25,6 +25,11 @@ export async function connectFollowing(options: NatsOptions): Promise<Bus> {
 export function natsVersionOf(bus: Bus): string | undefined {
   const connection: Bus = bus instanceof TokenBus ? bus.current : bus
   return connection instanceof ConnectedBus ? connection.serverVersion : undefined
+}
+
+/** Whether a bus that was connected with these options crosses a network without TLS. */
+export function isPlainText(bus: Bus, options: NatsOptions): boolean {
+  return bus instanceof ConnectedBus && !bus.isEncrypted && allowsPlainText(options)
 }
 
 type ReportingOptions = NatsOptions & Required<Pick<NatsOptions, 'onStatus'>>
