@@ -80,7 +80,7 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'C6: an operation returns while its call is running',
     package: 'participant',
-    code: "if (open !== undefined) throw new UnawaitedWorkError(open.what, 'had no answer')",
+    code: 'if (open !== undefined) throw leftRunningError(open.what)',
     replacement: '',
     caughtBy: caught('nested-calls', 'if the operation has not awaited it, and the process survives'),
   },
@@ -263,8 +263,8 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'join runs in code that an operation has left behind',
     package: 'client',
-    code: "if (phase !== 'running') {\n    const message =\n      'verdict.join",
-    replacement: "if (false) {\n    const message =\n      'verdict.join",
+    code: "if (phase !== 'running') {\n    const message =\n      explainByAbort",
+    replacement: 'if (false) {\n    const message =\n      explainByAbort',
     caughtBy: caught('join', 'is refused in code that an operation has left behind, and aborts the transaction'),
   },
   {

@@ -11,8 +11,8 @@ export const guardMutants: readonly Mutant[] = [
   {
     fault: 'guard: a late write of an operation is dropped beside the commit',
     package: 'participant',
-    code: 'scope.isLate = true',
-    replacement: '',
+    code: 'scope.isLate = isJoined',
+    replacement: 'scope.isLate = false',
     caughtBy: everywhere('with knex > a late write runs after a commit, in: route'),
   },
   {

@@ -235,7 +235,7 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H5: a statement after the response runs',
     package: 'participant',
-    code: 'run?.hasReturned || run?.hasEndedFirst || (run?.hasEnded && isRunning(run.id))',
+    code: 'run?.hasReturned || run?.hasEndedFirst || (run?.isClosed && isRunning(run.id))',
     replacement: 'false',
     caughtBy: routes('a statement after the response is refused, and aborts the transaction (H5)'),
   },

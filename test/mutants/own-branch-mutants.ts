@@ -110,8 +110,8 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a commit does not wait for the end of the own branch',
     package: 'client',
-    code: 'await this.#calls.own.end()',
-    replacement: 'void this.#calls.own.end()',
+    code: 'await own.end()',
+    replacement: 'void own.end()',
     caughtBy: caught('the writes of a transaction callback commit together with its calls'),
   },
   {

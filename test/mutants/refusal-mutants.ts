@@ -1,5 +1,7 @@
 import { inFile, type Mutant } from './mutant.ts'
 
+const background = 'test/processes/libraries/background-queries'
+
 /** The refusals of application code that would otherwise commit a wrong result. */
 export const refusalMutants: readonly Mutant[] = [
   {
@@ -202,15 +204,43 @@ export const refusalMutants: readonly Mutant[] = [
   },
   {
     fault: 'a route runs outside after join(() => next())',
+    package: 'sql',
+    code: 'currentUnit() !== undefined : work.isLate',
+    replacement: 'false : work.isLate',
+    caughtBy: [inFile(background, 'a route behind join(() => next()) gets 500, and stores nothing')],
+  },
+  {
+    fault: 'a request gets a success although its query was rejected',
+    package: 'client',
+    code: 'this.answer.isOverdue && status < 400',
+    replacement: 'false',
+    caughtBy: [inFile(background, 'a route behind join(() => next()) gets 500, and stores nothing')],
+  },
+  {
+    fault: 'a transaction commits in a request that can only get 500',
+    package: 'client',
+    code: 'if (guard.answer.isOverdue) transaction.refuse(afterLostQuery)',
+    replacement: '',
+    caughtBy: [inFile(background, 'a route behind join(() => next()) gets 500, and stores nothing')],
+  },
+  {
+    fault: 'the failure of a query that was left running is ignored',
     package: 'participant',
-    code: 'transaction?.isEmpty !== true',
-    replacement: 'true',
-    caughtBy: [inFile('packages/testing/test/code-left-running', 'has only started in its transaction cannot write')],
+    code: 'run?.isFinishing && !run.errorsOfWrappers?.has(error)',
+    replacement: 'false',
+    caughtBy: [inFile(background, 'a function without await whose query fails aborts the transaction')],
+  },
+  {
+    fault: 'a response on HTTP/2 is not guarded',
+    package: 'client',
+    code: 'http2Servers.has(server) ||',
+    replacement: 'true ||',
+    caughtBy: [inFile('packages/http/test/early-response', 'with a server of node:http2, also in its first request')],
   },
   {
     fault: 'a callback that has written may send a success',
     package: 'client',
-    code: '  guardResponse(interactive)\n',
+    code: 'this.#answer = guardResponse(this)',
     replacement: '',
     caughtBy: [inFile('packages/http/test/early-response', 'with json')],
   },

@@ -279,7 +279,7 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'a query whose operation has returned never settles, and its mutex stays locked',
     package: 'participant',
-    code: "if (run?.hasReturned) throw new UnawaitedWorkError(what, 'had no answer')",
+    code: 'if (run?.hasReturned) throw leftRunningError(what)',
     replacement: 'if (run?.hasReturned) return new Promise<never>(() => undefined)',
     caughtBy: [
       ...usualHistories,

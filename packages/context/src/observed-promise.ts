@@ -1,7 +1,7 @@
 /** A promise that knows whether code waits for it. */
 export class ObservedPromise<T> extends Promise<T> {
   isSeen = false
-  onSeen: ((needsValue: boolean) => void) | undefined
+  onSeen: (() => void) | undefined
 
   static override get [Symbol.species](): PromiseConstructor {
     return Promise
@@ -13,7 +13,7 @@ export class ObservedPromise<T> extends Promise<T> {
     onError?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     this.isSeen = true
-    this.onSeen?.(typeof onValue === 'function')
+    this.onSeen?.()
     return super.then(onValue, onError)
   }
 }

@@ -1,7 +1,9 @@
 /** A callback that answers its own request before the commit. */
+import { once } from 'node:events'
 import fs from 'node:fs'
 import { createServer, type ServerResponse } from 'node:http'
-import { connect } from 'node:http2'
+import { connect, createServer as createHttp2Server } from 'node:http2'
+import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { finished, pipeline } from 'node:stream/promises'
@@ -110,6 +112,21 @@ describe('a success after a write aborts the transaction, and the client gets 50
     const session = connect(await server.listen({ host: '127.0.0.1', port: 0 }))
     cleanup.defer(() => session.destroy())
     expect(await text(session.request({ ':method': 'POST' }).end())).toMatch('Respond after')
+    await inProcess.idle()
+    expect(store.value(`${row}`)).toBe(0)
+  })
+
+  test('with a server of node:http2, also in its first request', async () => {
+    row += 1
+    const server = createHttp2Server((_, response) => {
+      orders.transaction(() => write().then(() => void response.writeHead(201).end('placed'))).catch(() => undefined)
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    cleanup.use(server)
+    const session = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+    cleanup.defer(() => session.destroy())
+    const answers = [1, 2].map(() => text(session.request({ ':method': 'POST' }).end()))
+    expect(await Promise.all(answers)).toEqual([refused.body, refused.body])
     await inProcess.idle()
     expect(store.value(`${row}`)).toBe(0)
   })

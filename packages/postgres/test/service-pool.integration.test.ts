@@ -351,9 +351,9 @@ describe('two tenants at once, each restricted to its own rows,', () => {
       (client) => void client.query("select set_config('app.tenant', $1, false)", [tenants.getStore()]),
     )
     const resource = await started(pool)
-    for (const [text, values, problem] of [
-      [add, ['of ben'], 'in a second transaction'],
-      ['select from note', [], 'as the tenant of row-level security'],
+    for (const [text, values] of [
+      [add, ['of ben']],
+      ['select from note', []],
     ] as const) {
       const nested = inBranch(resource, async ({ db }) => {
         const client = await tenants.run('anna', () => db.connect())
@@ -363,7 +363,7 @@ describe('two tenants at once, each restricted to its own rows,', () => {
         await client.query('commit')
         client.release()
       })
-      await expect(nested).rejects.toThrow(problem)
+      await expect(nested).rejects.toThrow('as the tenant of row-level security')
       expect(await sql('select * from note')).toEqual([])
     }
     await inBranch(resource, ({ db }) =>

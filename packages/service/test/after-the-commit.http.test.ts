@@ -136,6 +136,7 @@ describe('a transaction in a deferred call', () => {
     const both = step(({ key }) => commit(keyOf(key, 1)).then(() => commit(keyOf(key, 2)).then(resolve, resolve)))
     await checkout.transaction((tx) => tx.after('orders').run(both))
     const error = await promise
+    if (error) expect(Object(error).message).toMatch(/add the name of each step.*only repeats the first, remove it/)
     return [store.value(row), Object(error).code]
   }
 

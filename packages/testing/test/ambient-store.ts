@@ -1,5 +1,5 @@
 import type { OpenBranch, OpenOptions, Resource } from '@verdict/participant'
-import { ambientSession } from '@verdict/participant/internal'
+import { ambientSession, holdLateQuery } from '@verdict/participant/internal'
 import { makeToken, type Reason } from '@verdict/protocol'
 import { systemClock, systemRandom } from '@verdict/runtime'
 import { memoryDatabase, type SimulatedSession } from '../src/index.ts'
@@ -57,6 +57,7 @@ export class AmbientStore {
   async add(key: string, delta = 1): Promise<number> {
     const session = await ambientSession(this.resource)
     if (session !== undefined) return await session.table.add(key, delta)
+    await holdLateQuery()
     this.alone.push(key)
     return delta
   }

@@ -237,11 +237,10 @@ test('a held write of a callback whose transaction aborts fails with transaction
   })
 })
 
-test('a route that a middleware has only started in its transaction cannot write', async () => {
+test('code that an empty transaction has started without an HTTP request uses the pool at once', async () => {
   await client.join(() => {
     inTimer = AsyncLocalStorage.snapshot()
   })
-  await expect(write()).rejects.toThrow('use verdict.join in the route')
-  await inTimer(() => outside(() => store.add('independent')))
-  expect(store.alone).toEqual(['independent'])
+  await write()
+  expect(store.alone).toHaveLength(1)
 })

@@ -295,7 +295,7 @@ test('a refusal by the own service aborts the whole transaction, although the ca
 })
 
 describe('work that the transaction callback leaves running', () => {
-  test('aborts the transaction while a statement has no reply', async () => {
+  test('aborts the transaction if a statement fails after the return', async () => {
     const held = Promise.withResolvers<void>()
     const locked = Promise.withResolvers<void>()
     const other = run(async () => {
@@ -309,7 +309,7 @@ describe('work that the transaction callback leaves running', () => {
       void failureOf(orders.add('locked'))
     }
     const { reason } = await abortedBy(run(work))
-    expect(reason.message).toMatch(/The transaction callback returned, but an add was still running/)
+    expect(reason).toMatchObject({ code: 'lock-timeout', retryable: true })
     held.resolve()
     await other
   })
@@ -392,15 +392,15 @@ describe('code that uses the database gets', () => {
     expect(value).toBe(true)
   })
 
-  test('an error after the operation has returned, while the outcome is open, and the transaction aborts', async () => {
-    const { reason } = await abortedBy(
-      run(async (tx) => {
-        await tx.on('kiosk').later()
-        const message = expect.stringMatching(/requested afterwards/)
-        expect(await failureOf(left)).toMatchObject({ code: 'unawaited-work', message })
-      }),
-    )
-    expect(reason.message).toMatch(/an add was still running/)
+  test('the branch of an operation that has just returned', async () => {
+    const before = coins.value('late')
+    const work = async (tx: Tx) => {
+      await tx.on('kiosk').later()
+      expect(await left).toBe(before + 1)
+      tx.abort()
+    }
+    expect((await abortedBy(run(work))).reason.message).toMatch(/requested the abort/)
+    expect([coins.value('late'), coins.alone]).toEqual([before, []])
   })
 
   test('an error that names tx.local if it cannot wait for a branch', async () => {

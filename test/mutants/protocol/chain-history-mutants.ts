@@ -114,7 +114,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     // The state machine of the branch checks this again, so the replacement also hides the delegations from it.
     fault: 'C6, in call trees: an operation may return while one of its delegations is open',
     package: 'participant',
-    code: "if (open !== undefined) throw new UnawaitedWorkError(open.what, 'had no answer')",
+    code: 'if (open !== undefined) throw leftRunningError(open.what)',
     replacement: 'if (open !== undefined) for (const call of this.#run.branch.branch.calls) delete call.delegations',
     caughtBy: chains(13),
   },

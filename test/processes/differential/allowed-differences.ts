@@ -52,11 +52,15 @@ const writes: readonly Kind[] = [
  * would pass the test. Keep each entry as narrow as the manual's description of it.
  */
 const constructs: Readonly<Record<string, Construct>> = {
-  'a write or a transaction through the pool inside a transaction': ({ step, around }) =>
-    usesPool(step) && around.some(isTransaction) && contains(step.steps, [...writes, 'transaction']),
+  'a write or a transaction through the pool inside a transaction that has sent a statement': (site) =>
+    usesPool(site.step) &&
+    contains(site.step.steps, [...writes, 'transaction']) &&
+    site.around.some(
+      (outer) => isTransaction(outer) && (site.step.kind === 'spawn' || hasStatementBeside(outer, site)),
+    ),
 
-  'a use of the pool inside a transaction that is rolled back': ({ step, around }) =>
-    usesPool(step) && around.some(rollsBack),
+  'a use of the pool inside a transaction that is rolled back, unless both only read': ({ step, around }) =>
+    usesPool(step) && around.some((outer) => rollsBack(outer) && !everyStep(outer.steps).every(onlyReads)),
 
   'a use of the pool by code whose client has changed a setting': ({ step, around }) =>
     usesPool(step) && around.some((outer) => contains(outer.steps, ['setLocal', 'variable'])),
@@ -229,12 +233,6 @@ const constructs: Readonly<Record<string, Construct>> = {
 
   'GET_LOCK in a procedure': ({ step }) => step.kind === 'withdraw' && step.variant === 'procedure',
 
-  // For one turn of the event loop, the callback's branch still accepts queries that a library has not sent yet.
-  'a write that starts just as the callback returns': ({ step }, { location }) =>
-    step.kind === 'late' &&
-    (step.variant === 'afterCode' || step.variant === 'afterCallback') &&
-    location === 'callback',
-
   'on MySQL at REPEATABLE READ, a read after anything but a plain read in a transaction, if the branch has a view and has written':
     needsLockedRead,
 }
@@ -265,13 +263,6 @@ export function mayWaitForItself(program: Program, traits: Traits): boolean {
   )
 }
 
-/** Whether the program is a callback without statements or calls, so that its late queries are rejected. */
-export function onlyStartsWork({ location, isTwoPhase, returnsQuery, strands }: Program): boolean {
-  const awaited = everyStep(strands.flat().filter(({ kind }) => kind !== 'late'))
-  const hasWork = awaited.some((step) => step.kind === 'call' || isStatement(step))
-  return location === 'callback' && !isTwoPhase && !returnsQuery && !hasWork
-}
-
 /** Whether MySQL's read view may be too old for this read, so that Verdict must add a lock to it or refuse it. */
 function needsLockedRead({ step, around, earlier }: Site, program: Program, { isPostgres }: Traits): boolean {
   const transaction = around.find(isTransaction)
@@ -285,6 +276,16 @@ function needsLockedRead({ step, around, earlier }: Site, program: Program, { is
     earlier.some(readsView) &&
     before.some(({ kind }) => writes.includes(kind) || kind === 'variable')
   )
+}
+
+/** Whether a transaction sends a statement before the step of this site, or has a mode that the step would get. */
+function hasStatementBeside({ steps, level, readOnly }: Step, { earlier }: Site): boolean {
+  const isOwnWork = (step: Step): boolean => earlier.includes(step) && !silent.includes(step.kind)
+  return level !== undefined || readOnly === true || everyStep(steps).some(isOwnWork)
+}
+
+function onlyReads(step: Step): boolean {
+  return step.kind === 'pool' || step.kind === 'pause' || (plainReads.includes(step.kind) && !callsRoutine(step))
 }
 
 function usesPoolUnseen({ step, around, followsWait }: Site, traits: Traits): boolean {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { TransactionAborted } from '@verdict/client'
 import { reasonCodes } from '@verdict/protocol'
-import { allowedDifference, mayWaitForItself, onlyStartsWork } from './allowed-differences.ts'
+import { allowedDifference, mayWaitForItself } from './allowed-differences.ts'
 import { findBrokenAtomicity } from './atomicity.ts'
 import { isBug, lockTimeoutMs, type Unit } from './interpreter.ts'
 import { cellKinds, contains, everyStep, isRace, type Program } from './programs.ts'
@@ -101,8 +101,6 @@ async function checkRun(subject: Subject, program: Program, run: BranchRun): Pro
   } else {
     const broken = findBrokenAtomicity(program, [run.results], run.effects)
     if (broken !== undefined) return { finding: 'not atomic', detail: [broken, ...warnings].join('\n    ') }
-    const rejection = run.ignoredErrors.find((message) => message.includes('A transaction ended without any work'))
-    if (rejection) return { finding: onlyStartsWork(program) ? 'refused' : 'needless refusal', detail: rejection }
     const detail = await compareWithPool(subject, program, run)
     if (detail !== undefined) return { finding: 'wrong result', detail }
   }

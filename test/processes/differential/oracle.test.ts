@@ -107,22 +107,7 @@ test.each<[string, BranchRun['results'], string[]]>([
   for (const id of [1, 2, 3, 4, 5]) expect(await check([...effects, `note ${id}`])).toBe('not atomic')
 })
 
-test.each<[string, string[], Finding]>([
-  ['callback, pool at read-committed: late.afterVote(note)', [], 'refused'],
-  ['callback, pool at read-committed: late.afterVote(note)', ['note 2'], 'not atomic'],
-  ['callback, pool at read-committed: late.afterVote(note) read0', [], 'needless refusal'],
-  ['callback, pool at read-committed: late.afterVote(note) call', ['call 3'], 'needless refusal'],
-  ['callback, pool at read-committed, two-phase: late.afterVote(note)', ['call 0'], 'needless refusal'],
-  ['operation, pool at read-committed: late.afterVote(note)', [], 'needless refusal'],
-])(
-  'a late query that is rejected for lack of work in "%s", with the effects %j, is "%s"',
-  async (text, effects, finding) => {
-    const ignoredErrors = ['NoSessionError: A transaction ended without any work']
-    expect(await checkProgram(subjectOf({ effects, ignoredErrors }), parse(text))).toMatchObject({ finding })
-  },
-)
-
-test('a late query that fails for another reason is a wrong result', async () => {
+test('a late query that fails is a wrong result', async () => {
   const program = parse('callback, pool at read-committed: late.afterVote(note)')
   const subject = subjectOf({ ignoredErrors: ['Error: The connection was closed'] })
   expect(await checkProgram(subject, program)).toMatchObject({ finding: 'wrong result' })

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { connect, outside, type Verdict } from '@verdict/client'
+import { connect, outside, type Transaction, type Verdict } from '@verdict/client'
 import { defineParticipant, type ParticipantEvent, type Resource } from '@verdict/participant'
 import { follow, type PostgresSession, postgres, postgresJs } from '@verdict/postgres'
 import type { LocalParticipant } from '@verdict/protocol'
@@ -261,20 +261,16 @@ test('the transaction callback cannot use a joined database that the process doe
   expect(await notes(urlOf('reports'))).toBe('')
 })
 
-test('a write that an operation has left behind is refused, and the transaction with it', async () => {
-  const left = Promise.withResolvers<unknown>()
-  const careless = client.transaction(async (tx) => {
-    await tx.local(shop, async () => {
+test('an inner transaction that an operation has left running is part of the transaction', async () => {
+  const work = (tx: Transaction) =>
+    tx.local(shop, async () => {
       await save('a')
-      void save('b').then(left.resolve, left.resolve)
+      void save('b')
     })
-    await left.promise
-  })
-  await expect(careless).rejects.toMatchObject(
-    aborted(/The operation returned, but «START TRANSACTION» was still running/),
-  )
-  expect(await left.promise).toMatchObject({ message: expect.stringContaining('was requested afterwards') })
+  await expect(client.transaction((tx) => work(tx).then(() => tx.abort()))).rejects.toMatchObject(aborted(/abort/))
   expect(await notes()).toBe('')
+  await client.transaction(work, { wait: 'applied' })
+  expect(await notes()).toBe('a b')
 })
 
 test('a query through another connection is not run after its operation either, and is reported', async () => {
@@ -419,7 +415,7 @@ test('TypeORM still requires a transaction for a lock outside of branches, and s
   expect(await notes()).toBe('a c')
 })
 
-test('a query after a transaction that committed without any work is refused, unlike one after other transactions', async () => {
+test('a query after a commit runs on the pool, also if the transaction had no work', async () => {
   async function saveAfter(work: Parameters<typeof client.transaction>[0], text: string): Promise<void> {
     const committed = Promise.withResolvers<void>()
     let late: Promise<unknown> | undefined
@@ -431,16 +427,16 @@ test('a query after a transaction that committed without any work is refused, un
     await late
   }
   await saveAfter(() => save('a'), 'b')
-  await expect(saveAfter(() => undefined, 'c')).rejects.toThrow('use verdict.join in the route')
+  await saveAfter(() => undefined, 'c')
   await saveAfter((tx) => tx.set(client.setting<boolean>('sale'), true), 'd')
-  expect(await notes()).toBe('a b d')
+  expect(await notes()).toBe('a b c d')
 })
 
 test('a save that the callback did not await does not end the process', async () => {
   const program = join(import.meta.dirname, 'programs/forgotten-save.ts')
   const run = promisify(execFile)(process.execPath, ['--conditions=@verdict/source', program, urlOf('reports')])
   const { stdout } = await run
-  expect(stdout).toMatch(/The transaction callback returned, but «INSERT INTO "item".*The process goes on/s)
+  expect(stdout).toMatch(/^committed\nTransactionAborted.*invalid input syntax.*The process goes on/s)
 })
 
 const state = `

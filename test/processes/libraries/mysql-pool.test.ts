@@ -147,15 +147,15 @@ describe.each([
     })
   })
 
-  test('a write that an operation did not await is refused, and the transaction with it', async () => {
-    const careless = client.transaction((tx) =>
-      tx.local(shop, async () => {
-        await pool.query(add, ['a'])
-        void pool.query(add, ['b'])
-      }),
-    )
-    await expect(careless).rejects.toMatchObject(aborted(/The operation returned, but «insert into note/))
+  test('a write that an operation did not await is part of the transaction', async () => {
+    const careless = async (): Promise<void> => {
+      await pool.query(add, ['a'])
+      void pool.query(add, ['b'])
+    }
+    await expect(client.transaction((tx) => tx.local(shop, careless).then(() => tx.abort()))).rejects.toThrow('abort')
     expect(await notes()).toBe('')
+    await client.transaction((tx) => tx.local(shop, careless), { wait: 'applied' })
+    expect(await notes()).toBe('a b')
   })
 
   test('outside of transactions the pool has its own connections', async () => {

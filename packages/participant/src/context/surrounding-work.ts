@@ -55,7 +55,7 @@ export function surroundingWork(): SurroundingWork | undefined {
       isLate: operation.isLate && unit.outcome === undefined,
       operation,
       resource: operation.target?.resource,
-      isInSnapshot: operation.isInSnapshot && !operation.hasEnded,
+      isInSnapshot: operation.isInSnapshot && !operation.isClosed,
       refuse(message) {
         operation.stray(message)
         surviveRejectionsOf(operation)

@@ -1,4 +1,6 @@
+import { explainByAbort } from '@verdict/context'
 import { type Reason, reasonCodes } from '@verdict/protocol'
+import { hideDetails } from '@verdict/protocol/internal'
 
 /**
  * An operation used its branch incorrectly. It sent a statement that would end the transaction, sent a statement after
@@ -39,8 +41,14 @@ export function endsTransaction(command: string): BranchMisuseError {
   )
 }
 
+/** Its details are hidden, because other requests may get this error through a shared promise. */
 export function statementAfterEnd(label: string): BranchMisuseError {
-  return new BranchMisuseError(
-    `The branch has ended, so this statement was not run: ${label}. The transaction timed out, or the operation had already ended. Await every query inside the operation, and start a timer or a poller in outside(() => …).`,
-  )
+  const message =
+    explainByAbort(`The branch has ended, and «${label}» was not run`) ??
+    `The branch has ended, so this statement was not run: ${label}. Its transaction has aborted, or its operation had already returned. Start a timer or a poller in outside(() => …).`
+  return hideDetails(new BranchMisuseError(message))
+}
+
+export function statementAfterRollback(label: string): string {
+  return `This statement was not run, because the transaction that it was sent through has not begun, or was rolled back: ${label}. That happens if one of several parallel queries fails. Wait for all of them with Promise.allSettled before that transaction ends.`
 }

@@ -365,7 +365,9 @@ describe('a call that cannot be delegated (C6)', () => {
       }),
     )
     expect(await rows()).toEqual({ ...nothing, orders: 1 })
-    expect(errors[0]).toContain('Await every call, or defer it with the `after` of the context.')
+    expect(errors[0]).toContain(
+      'Await every call, start it in afterCommit, or defer it with the `after` of the context.',
+    )
   })
 })
 
