@@ -161,7 +161,7 @@ export const databaseRefusalMutants: readonly Mutant[] = [
   {
     fault: 'database: a local setting outlasts its verdict.join in a route',
     package: 'postgres',
-    code: '      await this.localSettings.end(part, true)\n',
+    code: '      await this.endScope(part, true)\n',
     replacement: '',
     caughtBy: [
       inFile('test/processes/libraries/route-settings', 'ends with its verdict.join, as without a transaction'),
@@ -199,123 +199,5 @@ export const databaseRefusalMutants: readonly Mutant[] = [
         'subscribers of MikroORM > are notified once the whole transaction is committed',
       ),
     ],
-  },
-  {
-    fault: 'database: an inner commit leaves its deferred triggers to the end of the branch',
-    package: 'postgres',
-    code: 'if (!this.#shared.isGuest(client)) await this.#state.commitWork(transaction)',
-    replacement: '',
-    caughtBy: [
-      inFile('test/processes/differential/postponed-work', 'in a callback have the same results as on the pool'),
-    ],
-  },
-  {
-    fault: 'database: the statement of a route leaves its deferred triggers to the end of the branch',
-    package: 'postgres',
-    code: 'return isAlone ? answer',
-    replacement: 'return false ? answer',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'in a route have the same results as on the pool')],
-  },
-  {
-    fault: 'database: the modes of constraints outlast an inner commit',
-    package: 'postgres',
-    code: 'modes.size > 0 ? await this.#findAll() : []',
-    replacement: '[] as Trigger[]',
-    caughtBy: [
-      inFile('test/processes/differential/postponed-work', 'in a callback have the same results as on the pool'),
-    ],
-  },
-  {
-    fault: 'database: an inner commit drops a temporary table of the callback',
-    package: 'postgres',
-    code: '(scope === ending ? [name] : [])',
-    replacement: '[name]',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'its own temporary table')],
-  },
-  {
-    fault: 'database: an inner commit runs the deferred triggers of the callback',
-    package: 'postgres',
-    code: 'wanted.filter((one) => !isOfOther(one))',
-    replacement: 'wanted',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the callback around them alone')],
-  },
-  {
-    fault: 'database: an inner commit runs the deferred triggers of a join',
-    package: 'postgres',
-    code: 'this.postponed.beginPart(part)',
-    replacement: '',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the join around them alone')],
-  },
-  {
-    fault: 'database: a trigger that has run waits after any write of the callback',
-    package: 'postgres',
-    code: 'sum !== this.#changes.get(name)',
-    replacement: 'true',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'the triggers of the callback around them alone')],
-  },
-  {
-    fault: 'database: a waiting trigger misses the settings of an inner transaction',
-    package: 'postgres',
-    code: 'throw this.#shared.report(sharedTrigger)',
-    replacement: 'void 0',
-    caughtBy: [
-      inFile('test/processes/differential/postponed-work', 'aborts the transaction if it would miss local settings'),
-    ],
-  },
-  {
-    fault: 'database: the rows of an open inner transaction count as those of the callback',
-    package: 'postgres',
-    code: 'this.#writer !== scope) void this.#findWork()',
-    replacement: 'this.#writer !== scope) void 0',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'has called a function meanwhile')],
-  },
-  {
-    fault: 'database: a deferred trigger without new rows runs inside the trigger that fires it',
-    package: 'postgres',
-    code: 'this.#scopesOf(one.qualified).length > 0 &&',
-    replacement: '!fired.has(one.qualified) &&',
-    caughtBy: [
-      inFile('test/processes/differential/postponed-work', 'in a callback have the same results as on the pool'),
-    ],
-  },
-  {
-    fault: 'database: a join runs a deferred trigger without the settings of its inner transaction',
-    package: 'postgres',
-    code: 'one !== scope && this.#pendingOf(one).hasSettings',
-    replacement: 'false',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'whose trigger a join has deferred')],
-  },
-  {
-    fault: 'database: a deferred trigger that waits for the vote misses the settings of its inner transaction',
-    package: 'postgres',
-    code: 'localSettings.reapply()',
-    replacement: 'void 0',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'whose trigger the callback has deferred')],
-  },
-  {
-    fault: 'database: a trigger that has run stays immediate',
-    package: 'postgres',
-    code: "await setModes(due, 'deferred')",
-    replacement: '',
-    caughtBy: [
-      inFile('test/processes/differential/postponed-work', 'in a callback have the same results as on the pool'),
-    ],
-  },
-  {
-    fault: 'database: a deferred trigger sees half of the work of another one',
-    package: 'postgres',
-    code: 'throw this.#shared.report(chainedTriggers(first, second))',
-    replacement: 'void 0',
-    caughtBy: [
-      inFile('test/processes/differential/postponed-work', 'if the same commit runs both'),
-      inFile('test/processes/differential/trigger-chains', 'have the result of the pool, or commit nothing'),
-    ],
-  },
-  {
-    fault: 'database: the trigger of a callback gets the settings of an inner transaction',
-    package: 'postgres',
-    code: '!(await postponed.waitsWithoutSettings())',
-    replacement: 'true',
-    caughtBy: [inFile('test/processes/differential/postponed-work', 'the callback, after an inner transaction')],
   },
 ]

@@ -17,6 +17,7 @@ import { formingMutants } from './forming-mutants.ts'
 import { frameworkMutants } from './framework-mutants.ts'
 import { guardMutants } from './guard-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
+import { innerCommitMutants } from './inner-commit-mutants.ts'
 import { lmdbKeyMutants } from './lmdb-key-mutants.ts'
 import { lmdbSnapshotMutants } from './lmdb-snapshot-mutants.ts'
 import { loadMutants } from './load-mutants.ts'
@@ -89,7 +90,13 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...frameworkMutants,
     ...dumpMutants,
   ],
-  sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants, ...postgresServerMutants],
+  sessions: [
+    ...sessionMutants,
+    ...mysqlClientMutants,
+    ...postgresSessionMutants,
+    ...postgresServerMutants,
+    ...innerCommitMutants,
+  ],
   functions: [
     ...ownBranchMutants,
     ...guardMutants,

@@ -8,14 +8,14 @@ function rule(fault: string, code: string, replacement: string, title: string): 
 export const postgresServerMutants: readonly Mutant[] = [
   rule(
     'each statement with a function scans the catalogue for triggers',
-    'known.hasTriggers === null]',
-    'true]',
+    'this.#last === undefined || timers.nowMs() >= this.#searchedAtMs + maxAgeMs',
+    'true',
     'do not scan the catalogue each time',
   ),
   rule(
     'a trigger that a migration adds is never noticed',
-    'known !== undefined && timers.nowMs() < known.untilMs) return known',
-    'known !== undefined) return known',
+    'const maxAgeMs = 10_000',
+    'const maxAgeMs = 1e12',
     'is noticed when a migration adds the first one',
   ),
   rule(

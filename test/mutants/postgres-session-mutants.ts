@@ -77,12 +77,6 @@ export const postgresSessionMutants: readonly Mutant[] = [
     caughtBy: [test('postgres/timeouts', 'the limit on silence lasts beyond the budget, by at most a second')],
   },
   rule(
-    'a deferred trigger uses another tenant silently',
-    'if (this.#state.hasSettings)',
-    'if (false)',
-    'a trigger that changes settings causes a warning',
-  ),
-  rule(
     'the branch of a vanished host outlives its budget on PostgreSQL',
     'silenceMs !== undefined && hasTcpTimeout',
     'false',
@@ -206,7 +200,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
   },
   rule(
     'a local setting outlasts its inner transaction',
-    'await this.#state.localSettings.end(transaction, true)',
+    'await this.#state.endScope(transaction, true)',
     '',
     'a local setting > can be a role whose name is a parameter',
   ),

@@ -1,4 +1,5 @@
-// Generates programs whose commits have work to do on PostgreSQL, and compares a branch with a plain pool.
+// Generates programs whose commits have work to do on PostgreSQL, and compares a branch with a plain pool or with
+// one transaction.
 import { startInProcess } from '@verdict/testing'
 import * as fc from 'fast-check'
 import pg from 'pg'
@@ -57,6 +58,16 @@ await pool.query(`
     insert into signature values (coalesce(current_setting('app.fee', true), '')); return null;
   end $$;
   create constraint trigger sign after insert on signed initially deferred for each row execute function sign();
+  create table coded (n int); create table asserted (n int);
+  create function balance() returns trigger language plpgsql as $$ begin
+    if (select sum(n) from coded) <> 0 then raise 'unbalanced' using errcode = 'LG001'; end if;
+    assert (select coalesce(sum(n), 0) from asserted) = 0, 'unbalanced'; return null;
+  end $$;
+  create constraint trigger coded after insert on coded initially deferred for each row execute function balance();
+  create constraint trigger asserted after insert on asserted initially deferred for each row execute function balance();
+  create schema private; create table private.signed (n int); create role clerk; grant all on signature to clerk;
+  create constraint trigger sign after insert on private.signed initially deferred for each row execute function sign();
+  create function sign_privately() returns void language sql security definer as 'insert into private.signed values (1)';
   create function book() returns void language plpgsql as $$ begin
     create temp table if not exists of_function (n int) on commit drop;
     insert into of_function values (1);
@@ -155,28 +166,55 @@ const unit: fc.Arbitrary<Unit> = fc.record({
   modes: fc.subarray(['set constraints all immediate', 'set constraints add_up, late deferred']),
 })
 
-test.for(['callback', 'route'])(
-  'the commits in a %s have the same results as on the pool',
-  { timeout: 600_000 },
-  async (place) => {
-    const property = fc.property(fc.array(unit, { minLength: 2, maxLength: 4 }), async (units) => {
-      const run = () => runUnits(units, place === 'route')
-      const inTransaction = () =>
-        place === 'route' ? route.inTransaction(run) : route.service.join(run, { budgetMs: 30_000 })
-      expect(await observe(inTransaction)).toEqual(await observe(run))
-    })
-    await fc.assert(property, { seed: Number(process.env['SEED'] ?? 1), numRuns: Number(process.env['RUNS'] ?? 200) })
-  },
-)
+/** Whether a transaction has something that ends with it, so that its triggers cannot wait for the code around it. */
+const endsByItself = ({ construct, modes }: Unit): boolean =>
+  modes.length > 0 || /set local|temp table|book\(\)|of_hook/.test(constructs[construct].join())
+
+const withSetting = (one: Unit): Unit => (endsByItself(one) ? one : { ...one, modes: ['set local app.step = 1'] })
+const runs = (numRuns: number) => ({
+  seed: Number(process.env['SEED'] ?? 1),
+  numRuns: Number(process.env['RUNS'] ?? numRuns),
+})
+
+test.for([
+  ['a route', unit],
+  ['a callback that end settings, modes or temporary rows', unit.map(withSetting)],
+] as const)('the commits in %s have the same results as on the pool', { timeout: 600_000 }, async ([place, one]) => {
+  const isRoute = place === 'a route'
+  const property = fc.property(fc.array(one, { minLength: 2, maxLength: 4 }), async (units) => {
+    const run = () => runUnits(units, isRoute)
+    const inTransaction = () => (isRoute ? route.inTransaction(run) : route.service.join(run, { budgetMs: 30_000 }))
+    expect(await observe(inTransaction)).toEqual(await observe(run))
+  })
+  await fc.assert(property, runs(200))
+})
+
+test('the other commits in a callback have the same results as savepoints', { timeout: 600_000 }, async () => {
+  const plain = unit.map((one) => ({ ...one, modes: [] })).filter((one) => !endsByItself(one))
+  const property = fc.property(fc.array(plain, { minLength: 2, maxLength: 4 }), async (units) => {
+    const nested = units.flatMap(({ construct, end }) => [
+      'savepoint unit',
+      ...constructs[construct],
+      end === 'rollback' ? 'rollback to unit' : 'release unit',
+    ])
+    const run = async () => (await runUnits(units, false)).flat()
+    const expected = await observe(() => interpret(['begin', ...nested, 'commit']))
+    expect(await observe(() => route.service.join(run, { budgetMs: 30_000 }))).toEqual(expected)
+  })
+  await fc.assert(property, runs(100))
+})
 
 test.for(['callback', 'join'])(
-  'inner transactions have the results of the pool, and leave the triggers of the %s around them alone',
+  'inner transactions with settings have the results of the pool, and leave the triggers of the %s around them alone',
   { timeout: 600_000 },
   async (place) => {
     // The mode ALL IMMEDIATE applies to the surrounding code in one database too, so it comes only before the invoice.
     const later = unit.map((one) => ({ ...one, modes: one.modes.filter((mode) => !mode.includes('immediate')) }))
     const own = fc.constantFrom('insert into other values (1)', "select md5('a')")
-    const steps = (inner: fc.Arbitrary<Unit>) => fc.array(fc.oneof(inner, inner, own), { maxLength: 4 })
+    const steps = (inner: fc.Arbitrary<Unit>) =>
+      fc.array(fc.oneof({ arbitrary: inner.map(withSetting), weight: 2 }, { arbitrary: own, weight: 1 }), {
+        maxLength: 4,
+      })
     const opening = fc.constantFrom('insert into invoice values (0)', 'select add_invoice()')
     const property = fc.property(steps(unit), opening, steps(later), async (before, open, after) => {
       const run = (first: readonly string[], last: readonly string[]) => async () => {
@@ -190,7 +228,7 @@ test.for(['callback', 'join'])(
       expect(await observe(place === 'join' ? () => route.inTransaction(join) : join)).toEqual(expected)
       expect((await pool.query('table invoice')).rows).toEqual([{ n: 30 }])
     })
-    await fc.assert(property, { seed: Number(process.env['SEED'] ?? 1), numRuns: Number(process.env['RUNS'] ?? 100) })
+    await fc.assert(property, runs(100))
   },
 )
 
@@ -237,6 +275,11 @@ describe('a trigger sees only the settings of the code that has fired it', () =>
       ['7'],
     ],
     [
+      'an inner transaction whose role may not use the schema of the trigger',
+      inner('set local role clerk', fee(7), 'select sign_privately()'),
+      ['7'],
+    ],
+    [
       'an inner transaction, while the callback and another one share a trigger',
       ['insert into line values (1)', ...inner('insert into line values (2)'), ...inner(fee(7), sign)],
       ['7'],
@@ -253,22 +296,73 @@ describe('a trigger sees only the settings of the code that has fired it', () =>
   })
 })
 
-describe('a trigger that fires another one before it has finished', () => {
-  const both = ['insert into sale values (1)', 'insert into bill default values']
+test('a trigger that a callback fires in one inner transaction sees the rows of the next', async () => {
+  await observe(() => inBranch([...inner('insert into invoice values (0)'), ...inner('insert into item values (900)')]))
+  expect((await pool.query('table invoice')).rows).toEqual([{ n: 900 }])
+})
 
-  test('aborts the transaction if the same commit runs both', async () => {
-    await expect(observe(() => inBranch(inner(...both)))).rejects.toThrow('Send SET CONSTRAINTS public.sell IMMEDIATE')
-    expect((await pool.query('table total')).rows).toEqual([{ n: 0 }])
+test('a trigger that a join fires in one inner transaction sees the rows of the next, and runs at its end', async () => {
+  const statements = [...inner('insert into invoice values (0)'), ...inner('insert into item values (900)')]
+  const code = () => route.service.join(() => interpret(statements)).then(() => interpret(['table invoice']))
+  expect(await observe(() => route.inTransaction(code))).toEqual([[900], [{ n: 0 }]])
+})
+
+describe('in a route', () => {
+  const line = 'insert into line values (1)'
+
+  test.for<[string, () => Promise<unknown>]>([
+    ['queries through the pool', () => Promise.all([pool.query(line), pool.query(line)])],
+    [
+      'statements of one client',
+      async () => {
+        const client = await pool.connect()
+        await Promise.all([client.query(line), client.query(line)]).finally(() => client.release())
+      },
+    ],
+    [
+      'joins',
+      async () => {
+        const written = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+        const write = async (own: PromiseWithResolvers<void>) => {
+          await pool.query(line).then(() => own.resolve())
+          await Promise.all(written.map(({ promise }) => promise))
+        }
+        await Promise.all(written.map((own) => route.service.join(() => write(own))))
+      },
+    ],
+    [
+      'joins, of which one outlasts the other,',
+      async () => {
+        const written = Promise.withResolvers<unknown>()
+        const first = route.service.join(() => pool.query(line).then(() => written.promise))
+        await route.service.join(() =>
+          pool
+            .query(line)
+            .then(written.resolve)
+            .then(() => first),
+        )
+      },
+    ],
+  ])('the triggers of parallel %s have run when the last one returns', async ([, write]) => {
+    const code = () => write().then(() => interpret(['table total']))
+    expect(await observe(() => route.inTransaction(code))).toEqual([[2], [{ n: 2 }]])
   })
 
-  test('has the result of the pool with that remedy', async () => {
-    const remedied = inner(...both, 'set constraints public.sell immediate')
-    expect(await observe(() => inBranch(remedied))).toEqual(await observe(() => interpret(inner(...both))))
+  test.for(['coded', 'asserted'])('a debit and a credit may be two statements, with the check %s', async (table) => {
+    const statements = [`insert into ${table} values (5)`, `insert into ${table} values (-5)`]
+    await route.inTransaction(() => interpret(statements))
+    await expect(route.inTransaction(() => interpret(statements.slice(1)))).rejects.toThrow('unbalanced')
+    expect((await pool.query(`table ${table}`)).rows).toEqual([{ n: 5 }, { n: -5 }])
+  })
+
+  test('a failed check fails an explicit COMMIT, and the code can go on', async () => {
+    const code = () => interpret(inner('insert into checked values (-1)')).catch((error: Error) => error.message)
+    expect(await route.inTransaction(code)).toBe('negative')
   })
 })
 
 test('rows that were rolled back do not make a trigger wait for the callback', async () => {
-  const line = (end: string) => ['begin', 'insert into line values (1)', end]
+  const line = (end: string) => ['begin', fee(1), 'insert into line values (1)', end]
   const statements = [...line('rollback'), 'insert into other values (1)', ...line('commit'), 'table total']
   expect(await observe(() => inBranch([...line('commit'), ...statements]))).toEqual([[2], [{ n: 2 }]])
 })
@@ -276,7 +370,8 @@ test('rows that were rolled back do not make a trigger wait for the callback', a
 test('an inner commit runs its triggers although the callback has called a function meanwhile', async () => {
   const work = async () => {
     const client = await pool.connect()
-    for (const text of ['begin', 'insert into line values (1)']) await client.query(text)
+    for (const text of ['begin', 'insert into of_hook values (1)', 'insert into line values (1)'])
+      await client.query(text)
     await pool.query('select md5($1)', ['a'])
     await client.query('commit')
     client.release()

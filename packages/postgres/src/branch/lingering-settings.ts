@@ -1,13 +1,11 @@
 // On a pool, a local setting outside of a transaction ends with its statement. In a branch it would last until the
 // outcome. That is what a callback or an operation expects, as in any transaction, but a route also runs on the pool.
 import type { JoinedPart } from '@verdict/context'
-import { attempt, type PoolDifference, type SharedSession } from '@verdict/sql'
+import type { PoolDifference, SharedSession } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import type { FunctionFacts } from './functions.ts'
+import { findChanged } from './local-settings.ts'
 import { mayChooseTenant, type SettingChanges, settingChangesIn } from './setting-changes.ts'
-
-const selectChanged = `
-  select key from jsonb_each_text($1) where coalesce(current_setting(key, true), '') <> coalesce(value, '')`
 
 const besideJoin: PoolDifference = {
   problem:
@@ -69,11 +67,10 @@ export class LingeringSettings {
   async checkFunctions({ settings, setters }: FunctionFacts): Promise<void> {
     const found = Object.entries(setters).map(([name, source]) => [name, settingChangesIn(source)] as const)
     if (found.every(([, changes]) => lingeringName(changes) === undefined)) return
-    const statement = { name: 'verdict_changed', text: selectChanged, values: [JSON.stringify(settings ?? {})] }
-    const changed = await attempt(this.#connection.query<{ key: string }>(statement))
-    if (changed instanceof Error) return // the statement has failed, and its settings with it
+    const changed = await findChanged(this.#connection, settings ?? {})
+    if (changed === undefined) return // the statement has failed, and its settings with it
     for (const [name, changes] of found) {
-      const local = changes.local.filter((setting) => changed.rows.some(({ key }) => key === setting))
+      const local = changes.local.filter((setting) => changed.includes(setting))
       this.check(`The SQL function ${name}`, { ...changes, local })
     }
   }

@@ -1,0 +1,99 @@
+// SQL cannot list the events that wait for a commit. But the server counts the rows that a transaction writes to each
+// table, so a query between the writes of two scopes shows which of them has fired a trigger.
+import type { Connection } from '../connection/connection.ts'
+import type { Catalogue, Deferrable } from './catalogue.ts'
+import { type Constraint, deferrableTriggers, isMarkerQueued } from './marker.ts'
+import { newScope, type Scope } from './scope.ts'
+
+/** A deferrable trigger on a table that the branch has written. */
+export interface Trigger extends Constraint, Deferrable {
+  /** Grows with each row of its table that may fire it. */
+  readonly changes: number
+  /** Whether its function computes the name of a setting, which Verdict therefore cannot end. */
+  readonly computesSetting: boolean
+}
+
+/** What the server reports about the triggers of a transaction. */
+export interface TriggerState {
+  readonly triggers: readonly Trigger[]
+  readonly hasMarker: boolean
+  /** Whether the last round was undone because a check failed. */
+  readonly isViolated: boolean | null
+  readonly isReadOnly: boolean
+  readonly mayUsePlpgsql: boolean
+}
+
+// It reads the catalogue only by indexes. SET CONSTRAINTS needs the right to use the schema.
+const selectState = String.raw`
+  select (select coalesce(jsonb_agg(found), '[]') from pg_locks, lateral (
+      select tgconstraint::text as id, format('%s.%I', connamespace::regnamespace, conname) as qualified, conname as name,
+        tginitdeferred as "isInitiallyDeferred",
+        sign(tgtype & 4) * pg_stat_get_xact_tuples_inserted(tgrelid) + sign(tgtype & 8) * pg_stat_get_xact_tuples_deleted(tgrelid)
+          + sign(tgtype & 16) * pg_stat_get_xact_tuples_updated(tgrelid) as changes,
+        (select prosrc ~* '\mset_config\s*\((?!\s*''[\w.]+''\s*(,|::))|\mset\s+local\s+[\w.]*(%|''\s*\|\|)'
+          from pg_proc where oid = tgfoid) as "computesSetting"
+      from ${deferrableTriggers} and tgrelid = relation and has_schema_privilege(connamespace, 'usage') offset 0
+    ) as found where pid = pg_backend_pid() and mode = 'RowExclusiveLock') as triggers,
+    ${isMarkerQueued} as "hasMarker", current_setting('verdict.violated', true) = 'on' as "isViolated",
+    current_setting('transaction_read_only')::boolean as "isReadOnly", has_language_privilege('plpgsql', 'usage') as "mayUsePlpgsql"`
+
+/** Stands for the outermost scopes that have left a trigger to a scope beside them. */
+const committed = newScope('statement')
+
+/** Knows for the rows of which scopes each deferred trigger still has to run. */
+export class FiredTriggers {
+  readonly #connection: Connection
+  readonly #catalogue: Catalogue
+  /** The scopes by the qualified name of the trigger, because the server runs all triggers of one name together. */
+  readonly #scopes = new Map<string, Set<Scope>>()
+  /** The last value of `changes`, by id. */
+  readonly #changes = new Map<string, number>()
+  /** The scope that may have written since the last query, which is repeated before another scope writes. */
+  #writer: Scope | 'rolled back' | undefined
+
+  constructor(connection: Connection, catalogue: Catalogue) {
+    this.#connection = connection
+    this.#catalogue = catalogue
+  }
+
+  /** A scope is about to send a statement that may write. This may first send a query. */
+  noteWriter(scope: Scope): void {
+    if (this.#writer !== undefined && this.#writer !== scope) void this.read()
+    this.#writer = scope
+  }
+
+  /** Asks the server, and notes which triggers the last writer has fired. Undefined if there are certainly none. */
+  async read(): Promise<TriggerState | undefined> {
+    const writer = this.#writer
+    this.#writer = undefined
+    if (!this.#catalogue.mayHaveTriggers) return undefined
+    const connection = this.#connection
+    const query = () => connection.query<TriggerState>({ name: 'verdict_postponed', text: selectState })
+    const state = (await this.#catalogue.ask(connection, query))?.rows[0]
+    for (const trigger of state?.triggers ?? []) {
+      const hasFired = trigger.changes !== (this.#changes.get(trigger.id) ?? 0)
+      if (hasFired && typeof writer === 'object') this.scopesOf(trigger).add(writer)
+      this.#changes.set(trigger.id, trigger.changes)
+    }
+    return state
+  }
+
+  /** The caller clears the set when the trigger runs. */
+  scopesOf({ qualified }: Constraint): Set<Scope> {
+    return this.#scopes.getOrInsertComputed(qualified, () => new Set())
+  }
+
+  /** After a commit, the triggers that have not run wait for the code around the scope, or for a scope beside it. */
+  end(ended: Scope, isCommit: boolean): void {
+    const heir = isCommit ? ended.around : undefined
+    if (this.#writer === ended) this.#writer = heir ?? 'rolled back'
+    for (const scopes of this.#scopes.values())
+      if (scopes.delete(ended) && heir) scopes.add(ended.isOutermost && scopes.size > 0 ? committed : heir)
+  }
+
+  /** Whether any trigger is known to wait. */
+  async hasWaiting(): Promise<boolean> {
+    if (this.#writer) await this.read()
+    return this.#scopes.values().some((scopes) => scopes.size > 0)
+  }
+}
