@@ -267,7 +267,7 @@ export const formingMutants: readonly Mutant[] = [
     package: 'server',
     code: '      leastFormat,\n',
     replacement: '',
-    caughtBy: [inFile('test/processes/server/volumes', 'a plain replica raises')],
+    caughtBy: [inFile('test/processes/server/volumes', 'from format 1 to 4')],
   },
   rule(
     'a group is founded on an unfit volume',

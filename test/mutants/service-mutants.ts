@@ -44,7 +44,7 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'a request to an https: origin crosses a NATS without TLS',
     package: 'service',
-    code: '? { ...options, tls: {} } : options',
+    code: '? demandingTls(options) : options',
     replacement: '? options : options',
     caughtBy: [test('service/https-origin', 'unless that is local')],
   },
@@ -53,21 +53,21 @@ export const serviceMutants: readonly Mutant[] = [
     package: 'client',
     code: 'declarations.hasSecureOrigin ?',
     replacement: 'false ?',
-    caughtBy: [inFile('test/processes/end-to-end/https-origin', 'after joinHttp')],
+    caughtBy: [inFile('test/processes/end-to-end/https-origin', 'after joinHttp with an https: origin')],
   },
   {
     fault: 'serve accepts a NATS without TLS although joinHttp has an https: origin',
     package: 'participant',
     code: 'declarations.hasSecureOrigin ?',
     replacement: 'false ?',
-    caughtBy: [inFile('test/processes/end-to-end/https-origin', 'after joinHttp')],
+    caughtBy: [inFile('test/processes/end-to-end/https-origin', 'after joinHttp with an https: origin')],
   },
   {
     fault: 'a late joinHttp sends a request to an https: origin over a NATS without TLS',
     package: 'http',
     code: 'declarations.plainConnections.size > 0',
     replacement: 'false',
-    caughtBy: [inFile('test/processes/end-to-end/https-origin', 'was declared after connect')],
+    caughtBy: [inFile('test/processes/end-to-end/https-origin', 'is refused only on a remote NATS without TLS')],
   },
   {
     fault: 'other users can read the folder of a new LMDB store',

@@ -9,6 +9,7 @@ import { joinHttp } from '@verdict/http'
 import { defineParticipant } from '@verdict/participant'
 import { systemRandom } from '@verdict/runtime'
 import { memoryResource } from '@verdict/testing'
+import { startService } from 'verdict'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { makeCertificates } from '../../../infra/servers/nats-keys.ts'
@@ -40,12 +41,14 @@ beforeAll(async () => {
 })
 afterAll(() => end.disposeAsync())
 
-test('connect and serve refuse a remote NATS without TLS after joinHttp with an https: origin', async () => {
+test('connect, serve and startService refuse a remote NATS without TLS after joinHttp with an https: origin', async () => {
   joinHttp({ payments: originWith('https') })
   const servers = remote(ports.plain)
   await expect(connect({ owner: 'orders', servers })).rejects.toThrow('does not offer TLS')
   const orders = defineParticipant({ name: 'orders', resource: memoryResource() })
   await expect(orders.serve({ servers })).rejects.toThrow('does not offer TLS')
+  const options = { name: 'orders', servers, calls: { stock: `${originWith('http')}/stock` }, signals: [] }
+  await expect(startService(options)).rejects.toThrow('does not offer TLS')
 })
 
 test('an https: origin that was declared after connect is refused only on a remote NATS without TLS', async () => {
