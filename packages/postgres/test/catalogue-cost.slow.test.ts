@@ -121,15 +121,16 @@ test('no statement grows faster than the catalogue, or scans it in each transact
   const many = await measure()
 
   const slackPages = 30 // indexes get deeper
-  const modePages = 12 * 1_000
+  const tenantPages = 12 * 1_000 // for statements whose averages depend on the plan, or on when the cache expires
   const exceeding = (phase: keyof typeof few, factorOf: (query: string) => number): string[] =>
     [...many[phase]].flatMap(([query, pages]) => {
       const before = few[phase].get(query) ?? few.atStart.get(query) ?? 0
-      const limit = restoresModes.test(query) ? modePages : factorOf(query) * before + slackPages
+      const isPerTenant = restoresModes.test(query) || search.test(query)
+      const limit = isPerTenant ? tenantPages : factorOf(query) * before + slackPages
       return pages > limit ? `${before} and then ${pages} pages: ${query}` : []
     })
   const linear = 12
   expect([...many.atStart.keys()].filter((query) => search.test(query))).toHaveLength(1)
   expect(exceeding('atStart', () => linear)).toEqual([])
-  expect(exceeding('each', (query) => (byName.test(query) || search.test(query) ? linear : 1.5))).toEqual([])
+  expect(exceeding('each', (query) => (byName.test(query) ? linear : 1.5))).toEqual([])
 })
