@@ -57,11 +57,11 @@ describe.skipIf(!canRun).each(['server', ...names])(`%s runs ${previousVersion}`
     return names.filter((_, at) => found[at]?.length === 1)
   }
 
-  async function run(release: Release, args: readonly string[], more: Environment = {}, code = 0): Promise<string> {
+  async function run(release: Release, args: readonly string[], more: Environment = {}): Promise<string> {
     const environment = { ...release.env, VERDICT_NATS_URL: tokens.operator, ...more }
     const program = new Process({ command: [...release.verdict, ...args], environment }).spawn()
     await program.closed
-    expect(await program.exited, program.lastLines).toBe(code)
+    expect(await program.exited, program.lastLines).toBe(0)
     return program.lines.join('\n')
   }
 
@@ -133,10 +133,7 @@ describe.skipIf(!canRun).each(['server', ...names])(`%s runs ${previousVersion}`
       expect(await run(cli(), ['txn', 'show', transactions[0].id])).toContain('committed')
     })
 
-    // Only an operator command reaches a new service, and the previous command line and leader do not know it.
-    const reachesCalls = oldPart === 'stock' || (cliVersion === version && oldPart !== 'server')
-
-    test.runIf(reachesCalls)('lists, retries and discards deferred calls by a filter', async () => {
+    test('lists, retries and discards deferred calls by a filter', async () => {
       expect([await step('decline'), await step('decline')]).toEqual(['committed', 'committed'])
       const failed = () => query(databaseOf('stock'), "select from verdict.call where state = 'failed'")
       await expect.poll(failed).toHaveLength(2)
@@ -146,11 +143,6 @@ describe.skipIf(!canRun).each(['server', ...names])(`%s runs ${previousVersion}`
       await expect.poll(failed).toHaveLength(2)
       expect(await json(cli(), 'call', 'discard', ...filter, ...signature)).toMatchObject({ discarded: 2, skipped: 0 })
       expect(await failed()).toEqual([])
-    })
-
-    test.skipIf(reachesCalls)('explains what to upgrade before it can list deferred calls', async () => {
-      const remedy = cliVersion === version ? 'Upgrade the servers' : 'Use the command line of its release'
-      expect(await run(cli(), ['call', 'list', 'stock'], {}, 1)).toContain(remedy)
     })
 
     test('reads the journals of all services', async () => {
