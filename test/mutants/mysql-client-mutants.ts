@@ -229,9 +229,33 @@ export const mysqlClientMutants: readonly Mutant[] = [
   ),
   mutant(
     'GET_LOCK in a MySQL routine goes unnoticed',
-    'this.#add(String(routine.definition))',
+    'this.#add(routine.text)',
     'void 0',
     'are refused for GET_LOCK in a function of a procedure',
+  ),
+  mutant(
+    'the routines of a MySQL schema that only a routine names go unread',
+    'while (this.#schemas.hasUnread)\n    return lockFunctions',
+    'while (false)\n    return lockFunctions',
+    'are refused for GET_LOCK in a schema that only a routine names',
+  ),
+  mutant(
+    'the routines of the MySQL schema of USE go unread',
+    '.test(text)) this.#schemas.note(text)',
+    '.test(text)) void 0',
+    'are refused for GET_LOCK in the schema of USE',
+  ),
+  mutant(
+    'dynamic SQL hides the routines of a MySQL schema',
+    "if (this.#words.has('execute')) this.#schemas.noteAll()",
+    '',
+    'are refused for GET_LOCK in a schema whose name is built',
+  ),
+  mutant(
+    'each MySQL branch reads the routines of all schemas',
+    "const isScan = this.#scan === 'needed' ||",
+    'const isScan = true ||',
+    'routines are not read from the schemas of other tenants',
   ),
   mutant(
     'the settings of a destroyed MySQL client stay unnoticed',
