@@ -214,6 +214,26 @@ describe.each([
     expect(await onMysql(session, 'select plain() as cents')).toBe(100)
   })
 
+  test('a snapshot finds locks in the schemas that it names, and reads no other schema', async () => {
+    await using stack = new AsyncDisposableStack()
+    const uri = await createBank(
+      'tenants',
+      `set global log_bin_trust_function_creators = 1;
+      create database first; create database second; create database third; create database unnamed;
+      create function second.held() returns int reads sql data return (select cents from tenants.account lock in share mode);
+      create view first.behind as select second.held() as cents;
+      create function third.shared() returns int reads sql data return (select cents from tenants.account lock in share mode);
+      create function unnamed.plain() returns int reads sql data return (select cents from tenants.account lock in share mode);
+      create function plain() returns int reads sql data return (${total})`,
+    )
+    const session = await openSnapshot(await started(stack, mysql({ uri, allowRepeatableRead: true })))
+    await administer('update tenants.account set cents = 0')
+    await expect(onMysql(session, 'select cents from first.behind')).rejects.toThrow('held, which locks rows')
+    expect(await onMysql(session, 'select plain() as cents from account a where a.cents > 1.5')).toBe(100)
+    await session.sql.query('use third')
+    await expect(onMysql(session, 'select shared() as cents')).rejects.toThrow('shared, which locks rows')
+  })
+
   test.each([
     ['truncated', 'truncate account', 'A table in «select cents from account» was created, truncated or rebuilt'],
     ['reduced', 'alter table account drop partition low', 'account lost a partition'],

@@ -3,6 +3,7 @@
 // SET, DO, INSERT … SELECT into a temporary table, and the expressions of a procedure. The server cannot be asked
 // whether that has happened: `innodb_trx` is a cache, and MySQL's InnoDB status omits read-only transactions.
 import { endAfter } from '@verdict/sql'
+import { type Definition, NamedSchemas } from '../branch/named-schemas.ts'
 import type { Connection } from '../connection/connection.ts'
 
 const lineComment = String.raw`(?:--(?=\s)|#)[^\n]*\n`
@@ -78,27 +79,39 @@ export function containsName(text: string, name: string): boolean {
   return new RegExp(String.raw`(?<![a-z_$])${escaped}(?![\w$])`).test(text)
 }
 
-// The limit overrides `sql_select_limit`.
-const selectDefinitions = `
-  select routine_name as name, routine_definition as definition from information_schema.routines where routine_schema not in ('sys', 'mysql')
-  union all select table_name, view_definition from information_schema.views where table_schema not in ('sys', 'mysql') limit 4294967295`
-
 /**
  * Finds the views and routines that lock rows, those whose definition the user may not read, and those that use any of
  * these.
  */
-export async function findLockingObjects(connection: Connection): Promise<LockingObjects> {
-  const rows = await connection.query<{ name: string | Buffer; definition: string | Buffer | null }>(selectDefinitions)
-  const objects = new Map<string, string>()
-  for (let known = -1; known < objects.size;) {
-    known = objects.size
-    for (const row of rows) {
-      const name = String(row.name)
-      const fault = faultInDefinition(name, String(row.definition ?? ''), objects)
-      if (fault !== undefined && !objects.has(name.toLowerCase())) objects.set(name.toLowerCase(), fault)
+export class LockingObjectSearch {
+  readonly #found = new Map<string, string>()
+  readonly #schemas = new NamedSchemas('routines', 'views')
+  readonly #definitions: Definition[] = []
+
+  /** Like `faultInRead`. It returns a promise if the statement names a schema that must be read first. */
+  faultIn(text: string, use: () => Connection): string | undefined | Promise<string | undefined> {
+    const fault = faultInRead(text, this.#found)
+    if (fault !== undefined) return fault
+    this.#schemas.note(text)
+    return this.#schemas.hasUnread ? this.load(use).then(() => faultInNames(text, this.#found)) : undefined
+  }
+
+  /** Reads the service's database, the schemas that statements have named, and those that their objects name. */
+  async load(use: () => Connection): Promise<void> {
+    do {
+      for (const definition of await this.#schemas.read(use())) {
+        this.#definitions.push(definition)
+        this.#schemas.note(definition.text)
+      }
+    } while (this.#schemas.hasUnread)
+    for (let known = -1; known < this.#found.size;) {
+      known = this.#found.size
+      for (const { name, text } of this.#definitions) {
+        const fault = this.#found.has(name.toLowerCase()) ? undefined : faultInDefinition(name, text, this.#found)
+        if (fault !== undefined) this.#found.set(name.toLowerCase(), fault)
+      }
     }
   }
-  return objects
 }
 
 function faultInDefinition(name: string, definition: string, objects: LockingObjects): string | undefined {

@@ -19,7 +19,7 @@ import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers, isServerError } from '../connection/server-error.ts'
 import { KnownPartitions } from './dropped-partitions.ts'
 import { selectTakenSlot } from './gate.ts'
-import { faultInRead, findLockingObjects, type LockingObjects } from './locking-reads.ts'
+import { LockingObjectSearch } from './locking-reads.ts'
 
 /** What a snapshot needs from the resource. */
 export interface SnapshotContext {
@@ -48,7 +48,7 @@ export class MysqlSnapshot implements BranchSnapshot {
   readonly #xa: string
   readonly #context: SnapshotContext
   readonly #partitions = new KnownPartitions()
-  #lockingObjects: LockingObjects = new Map()
+  readonly #lockingObjects = new LockingObjectSearch()
   #withinMs = 0
   #timer: ReturnType<typeof timers.setTimeout> | undefined
   /** The error with which the transaction may have ended. */
@@ -75,7 +75,7 @@ export class MysqlSnapshot implements BranchSnapshot {
     // A locking read of a newer row fails.
     if (connection.knowsSnapshotIsolation) settings.push('innodb_snapshot_isolation = 1')
     await connection.begin([`set ${settings.join(', ')}`])
-    this.#lockingObjects = await findLockingObjects(this.#use())
+    await this.#lockingObjects.load(() => this.#use())
     await this.#partitions.load(this.#use())
   }
 
@@ -124,7 +124,8 @@ export class MysqlSnapshot implements BranchSnapshot {
     this.#session.enterSnapshot({
       faultIn: (text) => {
         this.#partitions.noteStatement(text)
-        return faultInRead(text, this.#lockingObjects)
+        const fault = this.#lockingObjects.faultIn(text, () => this.#use())
+        return fault instanceof Promise ? this.#verify(fault) : fault
       },
       verify: (answer) => this.#verify(answer),
     })
