@@ -10,7 +10,7 @@ interface Branch {
   hasOutcome: boolean
 }
 
-/** Checks that no waiter is told to release the locks of a branch that has certainly changed nothing (rules R7, R38). */
+/** Checks that no waiter may release the locks of a branch that has certainly changed nothing (rules R7, R38). */
 export class HoldBackChecker {
   readonly violations: string[] = []
   readonly #branches = new Map<string, Branch>()
