@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
-import { type Contract, startService } from 'verdict'
+import { type Contract, type ServiceOptions, startService } from 'verdict'
 import type { Order, ServiceName } from './shop.ts'
 
 type Services = Record<ServiceName, Contract<{ enter(order: Order): void; later(id: number): void }>>
@@ -25,7 +25,8 @@ const operations = {
   },
   later: async (id: number): Promise<void> => void (await database.query('insert into later values ($1)', [id])),
 }
-const verdict = await startService<Services>({ name, database, operations, callers: ['orders'] })
+const options: ServiceOptions = { name, database, operations, callers: ['orders'] }
+const verdict = await startService<Services>(options)
 
 async function place(order: Order): Promise<void> {
   await verdict.transaction(async (tx) => {
