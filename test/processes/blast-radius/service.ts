@@ -25,8 +25,8 @@ const operations = {
   },
   later: async (id: number): Promise<void> => void (await database.query('insert into later values ($1)', [id])),
 }
-const options: ServiceOptions = { name, database, operations, callers: ['orders'] }
-const verdict = await startService<Services>(options)
+const options = { name, database, operations, callers: ['orders'] }
+const verdict = await startService<Services>(options as ServiceOptions)
 
 async function place(order: Order): Promise<void> {
   await verdict.transaction(async (tx) => {
