@@ -226,6 +226,12 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     for (const name of ['orders', 'payments']) await query(server, `create database ${name}`)
     await query(at('orders'), 'create table orders (id int); create table mailed (id int); create table paid (id int)')
     await query(at('payments'), 'create table payments (id int); create table ledger (id int)')
+    // Verdict then creates its unlogged table, which a backup has too.
+    await query(
+      at('payments'),
+      `create function accept() returns trigger language plpgsql as 'begin return null; end';
+      create constraint trigger accept after insert on ledger initially deferred for each row execute function accept()`,
+    )
     await verdictUnder({}, 'group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', data)
     await startReplica()
     await startServices()
@@ -394,6 +400,7 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     await startServices()
     await transfer()
     expect(await balancedBooks()).toEqual([...restored, lastTransfer])
+    expect(await query(at('payments'), 'table verdict.marker')).toEqual([])
     const paid = await idsIn('orders', 'paid')
     expect(await payNext()).toBe(paid.length + 1)
 
