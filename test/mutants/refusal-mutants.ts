@@ -266,6 +266,48 @@ export const refusalMutants: readonly Mutant[] = [
     caughtBy: [inFile('packages/http/test/early-response', 'after a write of another service')],
   },
   {
+    fault: 'a readOnly operation writes in an interactive transaction',
+    package: 'participant',
+    code: '(await this.#hasOperationWritten())',
+    replacement: 'false',
+    caughtBy: [
+      inFile('test/processes/libraries/read-only-operations', 'on LMDB > a write is refused, and a read is not: {}'),
+    ],
+  },
+  {
+    fault: 'a readOnly operation is refused for the write of another call',
+    package: 'participant',
+    code: 'areReadOnly(this.#context.operations, [operation])',
+    replacement: 'true',
+    caughtBy: [
+      inFile(
+        'test/processes/libraries/read-only-operations',
+        'on LMDB > other operations of the branch may write, before and afterwards',
+      ),
+    ],
+  },
+  {
+    fault: "a readOnly operation is refused for a wrapper's log entry",
+    package: 'sql',
+    code: 'call.hasSent = true',
+    replacement: '',
+    caughtBy: [
+      inFile('test/processes/libraries/pg-pool-layers', 'does not fail a read-only operation by logging to a table'),
+    ],
+  },
+  {
+    fault: 'the check of a readOnly operation takes the read view',
+    package: 'postgres',
+    code: 'if (!this.#sql.hasReadView) return false // the query would take one',
+    replacement: '',
+    caughtBy: [
+      inFile(
+        'test/processes/libraries/read-only-operations',
+        'on PostgreSQL > a read-only operation without a query keeps the read view open',
+      ),
+    ],
+  },
+  {
     fault: 'a replay loses the class that hides its fields',
     package: 'client',
     code: 'Object.setPrototypeOf(value, isSubclass ? subclassOf(prototype) : prototype)',

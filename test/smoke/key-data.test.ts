@@ -270,7 +270,10 @@ const copyFields = {
   },
 }
 
-const fixed = (options = {}): PropertyDecorator => Transform(({ value }) => value.toFixed(), options)
+const fixed = (): PropertyDecorator => Transform(({ value }) => value.toFixed())
+const fixedForGroup: PropertyDecorator = (...field) => {
+  for (const decorate of [fixed(), Expose({ groups: ['boss'] })]) decorate(...field)
+}
 const printed = Transform(({ value }) => JSON.stringify(value))
 const random = Transform(() => randomUUID())
 const typeOf = (example: object): PropertyDecorator => Type(() => example.constructor)
@@ -330,7 +333,7 @@ test('the replay of a decorated instance has the JSON of its toJSON', () => {
 
 test.each<[string, object]>([
   ['a decimal in @Transform()', entity({ id: 1n, total: new Amount() }, { total: fixed() })],
-  ['a decimal in the @Transform() of a group', entity({ total: new Amount() }, { total: fixed({ groups: ['boss'] }) })],
+  ['a decimal in the @Transform() of a group', entity({ total: new Amount() }, { total: fixedForGroup })],
   [
     'a decimal in plain data with @Type()',
     entity({ line: { total: new Amount() } }, { line: typeOf(entity({}, { total: fixed() })) }),

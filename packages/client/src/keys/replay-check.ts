@@ -35,7 +35,7 @@ export function checkCopyOfJson(value: object, copy: unknown): void {
   )
 }
 
-/** Whether a response may come from the application's code: `toJSON`, `@Transform()`, or an exposed getter or method. */
+/** Whether a response may run the application's code: `toJSON`, `@Transform()`, or an exposed getter or method. */
 function runsCode(instance: object): boolean {
   const rules = rulesFor(instance)
   const isCode = (name: string): boolean =>
