@@ -39,7 +39,15 @@ function patternsOf(name: string): Scanners {
 
 const callOf = (sql: string) => ({ method: 'query', options: { sql }, values: undefined }) as const
 
-const ofStatements = ['mayChangeSession', 'touchesRows', 'usesView', 'isSelfContained', 'asLockingRead', 'filledText']
+const ofStatements = [
+  'mayChangeSession',
+  'touchesRows',
+  'usesView',
+  'isSelfContained',
+  'asLockingRead',
+  'filledText',
+  'effectOf',
+]
 
 const mysqlFunctions: Scanners = {
   ...functionsOf(mysql, ofStatements),
@@ -49,7 +57,12 @@ const mysqlFunctions: Scanners = {
     const statement = { text, isRead: true, mayLock: false, mayCallRoutine: false }
     const { mayChangeSession, touchesRows, usesView, isSelfContained, asLockingRead } = mysql
     const facts = [mayChangeSession, touchesRows, usesView, isSelfContained].map((read) => read(statement))
-    return [facts, asLockingRead(text, statement), isRepeatable(statement, callOf(text))]
+    return [
+      facts,
+      mysql.effectOf({ ...statement, isRead: false }),
+      asLockingRead(text, statement),
+      isRepeatable(statement, callOf(text)),
+    ]
   },
 }
 
