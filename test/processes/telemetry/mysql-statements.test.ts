@@ -1,4 +1,5 @@
 /** Watches `mysql2` in the ways of tracers that ignore OpenTelemetry's context, such as `dd-trace`. */
+import type { OperationContract } from '@verdict/protocol'
 import { startInProcess } from '@verdict/testing'
 import { Connection } from 'mysql2'
 import { createPool } from 'mysql2/promise'
@@ -10,6 +11,11 @@ import { startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
 interface Driver {
   query(statement: unknown): unknown
   addCommand(command: { readonly sql?: string }): unknown
+}
+
+interface Shop {
+  readonly name: string
+  readonly operations: { readonly mail: OperationContract<string, void> }
 }
 
 const programs = mariaDbPrograms()
@@ -32,7 +38,7 @@ test.for([false, true])("a tracer sees none of Verdict's statements (compress: %
   await service.transaction(
     async (tx) => {
       await database.query('select 42')
-      tx.after<{ readonly name: 'shop'; readonly operations: typeof operations }>('shop').mail('ann@example.com')
+      tx.after<Shop>('shop').mail('ann@example.com')
       return 'a stored value'
     },
     { idempotencyKey: 'order-1' },
