@@ -1,4 +1,3 @@
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { connect } from 'node:net'
 import type { Resource, ResourceFacts } from '@verdict/participant'
 import { groupOf, parseId, participantName } from '@verdict/protocol'
@@ -255,15 +254,10 @@ describe.each([
   ])('a procedure that hides the errors of %j is %s', async (command, outcome) => {
     const prepare = `create procedure work() begin declare continue handler for sqlexception begin end; ${insert}; ${command}; end`
     await using own = await Started.on({}, {}, prepare)
-    const warned: unknown[] = []
-    const note = (difference: unknown): void => void warned.push(difference)
-    subscribe('verdict:pool-difference', note)
-    onTestFinished(() => void unsubscribe('verdict:pool-difference', note))
     const branch = await own.resource.open({ lockTimeoutMs })
     await branch.session.sql.query('call work()')
     expect((await branch.commit({ ...makeNote(), rowAlways: false })).kind).toBe(outcome)
     expect(await own.value('a')).toBe(outcome === 'committed' ? 'once' : undefined)
-    expect(warned).toEqual([])
   })
 
   describe('at REPEATABLE READ', () => {

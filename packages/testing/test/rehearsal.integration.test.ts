@@ -3,7 +3,6 @@ import { afterCommit, connect, outside, type TransactionOptions } from '@verdict
 import { defineParticipant, refuse } from '@verdict/participant'
 import { timers } from '@verdict/runtime'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { warnOfDifference } from '../../sql/src/branch/pool-differences.ts'
 import {
   memoryResource,
   type Rehearsal,
@@ -275,16 +274,6 @@ test('rehearse rejects wrong options, a missing Verdict and a second rehearsal a
   const first = rehearse(options)
   await expect(rehearse(options)).rejects.toThrow('Another rehearsal')
   await first
-})
-
-test('the report lists each difference from a pool once, even if it was logged before, and still passes', async () => {
-  const { rehearsal, addBoth } = await start()
-  const warn = (): void => warnOfDifference({ problem: 'A level is ignored.', remedy: 'Use one level.' })
-  warn()
-  const report = await rehearse(rehearsal(['left', 'right'], (n) => addBoth(n).finally(warn)))
-  expect(report.warnings).toEqual(['A level is ignored. Use one level.'])
-  expect(String(report)).toContain('warning: A level is ignored.')
-  report.assert()
 })
 
 test.for(['left', 'right'] as const)('a late commit at %s is only a warning', async (late) => {

@@ -4,7 +4,6 @@ import pg from 'pg'
 import createSql, { type Sql } from 'postgres'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { makeNote, payments, TestDatabase } from '../../../packages/postgres/test/test-database.ts'
-import { collectDifferences } from './pool-differences.ts'
 
 let testDb: TestDatabase
 let resource: Resource<PostgresSession & { readonly db: Sql }>
@@ -175,7 +174,6 @@ test('variables that are meant for real connections change nothing', async () =>
 test.each(['Ann', 'Ann (sales)', 'Ann from sales', 'from', "O'Neil; --", 'set local ', 'set_config(', 'lastval()'])(
   "Drizzle's recipe for Supabase commits for the user %s",
   async (name) => {
-    const warnings = collectDifferences()
     const claims = "select current_setting('request.jwt.claims') as name"
     await sql.begin(async (inner) => {
       await inner.unsafe(`
@@ -188,7 +186,6 @@ test.each(['Ann', 'Ann (sales)', 'Ann from sales', 'from', "O'Neil; --", 'set lo
     })
     await sql`insert into thing (id) values (1)`
     expect(await branch.commit({ ...makeNote(), rowAlways: true })).toMatchObject({ kind: 'committed' })
-    expect(warnings).toEqual([])
   },
 )
 

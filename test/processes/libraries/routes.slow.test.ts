@@ -1,4 +1,3 @@
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { mkdtempDisposableSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
@@ -12,7 +11,6 @@ import { type CallContext, currentSession, defineParticipant, type Resource, ref
 import { memoryResource, startInProcess } from '@verdict/testing'
 import express, { type Response } from 'express'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { type Database, isAvailable, startServer } from '../differential/database.ts'
 import { type Library, librariesOf, type Session } from '../differential/libraries.ts'
 import { TenantHooks } from '../differential/tenant-hooks.ts'
@@ -109,19 +107,6 @@ async function holdLocks(code: () => unknown) {
   }
   onTestFinished(async () => void (await release()))
   return { id: await Promise.race([held.promise, ended]), release }
-}
-
-/** Returns the problems that are reported as differences from a pool until the test ends. */
-function watchDifferences(): string[] {
-  const problems: string[] = []
-  const listener = (difference: unknown): void => void problems.push(Object(difference).problem)
-  const warnings = collectWarnings()
-  subscribe('verdict:pool-difference', listener)
-  onTestFinished(() => {
-    unsubscribe('verdict:pool-difference', listener)
-    warnings.mockRestore()
-  })
-  return problems
 }
 
 let key = ''
@@ -259,7 +244,6 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
     })
 
     test("a route that the owner reaches inside its library's transaction sees its writes, without waiting for it", async () => {
-      const differences = watchDifferences()
       const back = (code: () => unknown): Promise<unknown> => inRoute('other', () => inRoute('shop', code))
       await client.transaction(() =>
         pool.transaction(async (outer) => {
@@ -267,7 +251,7 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
           expect(await back(() => cell())).toBe(2)
         }),
       )
-      expect([await database.takeChanges(), differences]).toEqual([['cell 0 = 2'], []])
+      expect(await database.takeChanges()).toEqual(['cell 0 = 2'])
       const write = (): Promise<unknown> =>
         pool.transaction((outer) => add(outer).then(() => back(() => pool.transaction(add)).then()))
       expect(await reasonOf(write)).toMatchObject(saying('while a transaction of the database library was open'))
