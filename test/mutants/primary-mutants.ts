@@ -115,6 +115,20 @@ export const primaryMutants: readonly Mutant[] = [
     caughtBy: [attack('primaries', 'commits fail')],
   },
   {
+    fault: 'R9: an instance that is still checking a copy lets a second one start there',
+    package: 'participant',
+    code: " || (message.listens === 'not-yet' && this.#copies.mayBeOnCopy)",
+    replacement: '',
+    caughtBy: [attack('primaries', 'although the first one could reply sooner')],
+  },
+  {
+    fault: 'a probe that has followed the address leaves a marked copy',
+    package: 'participant',
+    code: 'isDone && (await this.#read())?.server === server',
+    replacement: 'isDone',
+    caughtBy: [attack('primaries', 'has followed the failover marks nothing')],
+  },
+  {
     fault: 'an instance that follows its address leaves a marked copy',
     package: 'participant',
     code: 'await this.#copies.clearMark(this.#address.primary)',
@@ -141,6 +155,13 @@ export const primaryMutants: readonly Mutant[] = [
     code: 'if (connection.unconfirmed) throw new Error(cancelledWait)',
     replacement: '',
     caughtBy: [test('testing/server-identity', 'reports no commit if the wait is cancelled')],
+  },
+  {
+    fault: 'accepting a marked copy removes the anchors of running instances',
+    package: 'postgres',
+    code: ' && !context.keepsBranches',
+    replacement: '',
+    caughtBy: [test('postgres/serializable', 'leaves the anchors of running instances')],
   },
   {
     fault: 'an instance on a second primary votes',

@@ -187,6 +187,18 @@ test('a recovery removes even a young anchor when it stops', async () => {
   expect(await anchorsOf(participant)).toEqual([])
 })
 
+test('a command that only reads or clears the mark of a copy leaves the anchors of running instances', async () => {
+  const participant = newService()
+  await testDb.start({}, participant)
+  const command = postgres({ connectionString: testDb.server.url })
+  await command.start({ participant, isRecoveryOnly: true, keepsBranches: true })
+  const anchor = `verdict-anchor_${participant}_1_2`
+  await testDb.sql(`begin; prepare transaction '${anchor}'`)
+  await command.stop()
+  expect(await anchorsOf(participant)).toEqual([anchor])
+  await testDb.sql(`rollback prepared '${anchor}'`)
+})
+
 test('the examination names an old anchor, with the command that ends it', { timeout: 60_000 }, async () => {
   await testDb.sql(`begin; prepare transaction 'verdict-anchor_gone_1_2'`)
   onTestFinished(async () => void (await testDb.sql(`rollback prepared 'verdict-anchor_gone_1_2'`)))

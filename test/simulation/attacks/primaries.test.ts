@@ -154,6 +154,22 @@ test('R9: of two instances that start at the same time on two primaries, exactly
   expect(await workers(stage)).toHaveLength(1)
 })
 
+test('R9: a second instance on a copy waits for the original, although the first one could reply sooner', async () => {
+  const { stage, reached, state, isReady } = await setUp([blue, blue, blue])
+  reached.fill(green, 1)
+  state.next.push(1, 2)
+  stage.beta.crash(3)
+  const requests = stage.wire.hold('standing', ({ message }) => 'serverCheck' in message)
+  stage.beta.restart(2)
+  await stage.until(() => requests.messages.length > 0)
+  const replies = stage.wire.hold('standing from beta', ({ from }) => from === 'beta-1')
+  stage.beta.restart(3)
+  await stage.pass(100)
+  for (const held of [requests, replies]) held.release()
+  await stage.pass(11_000)
+  expect([isReady(1), isReady(2), isReady(3)]).toEqual([true, false, false])
+})
+
 test('a refused instance joins as soon as the running one has followed the failover', async () => {
   const { stage, reached, restart, isReady } = await setUp([blue, blue])
   await restart(2, green)
@@ -254,6 +270,20 @@ test.each(['fail', 'hang'] as const)("a failover recovers by itself if the old p
   stage.beta.crash(1)
   await stage.until(() => isReady(2) === true, 70_000)
   expect(data.green.isMarked).toBe(false)
+})
+
+test('a probe that commits only after the address has followed the failover marks nothing', async () => {
+  const { stage, reached, data, restart, isReady } = await setUp([blue, blue])
+  const floors = data.blue.floors.bind(data.blue)
+  data.blue.floors = () => {
+    reached[0] = green
+    return floors()
+  }
+  await restart(2, green)
+  await stage.pass(200)
+  expect([reached[0], isReady(2), data.green.isMarked]).toEqual([green, false, false])
+  stage.beta.crash(1)
+  await stage.until(() => isReady(2) === true, 70_000)
 })
 
 test('a working instance that has followed its address clears the mark there, also after a failure', async () => {
