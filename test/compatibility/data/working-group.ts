@@ -90,7 +90,7 @@ const forgettingAndRecords: readonly Command[] = [
   decide({
     ...decision(id(6, { epoch: now }), 'committed'),
     branches: [
-      { participant: p, vote: 'prepared', token: token(p), locksOnly: true },
+      { participant: p, vote: 'prepared', token: token(p), locksOnly: true, unchanged: true },
       { participant: q, vote: 'prepared', token: token(q) },
     ],
   }),
