@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { whyNodeIsOld } from '../../packages/entries/node-version.mjs'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const rolldown = join(root, 'packages/entries/node_modules/rolldown/bin/cli.mjs')
@@ -26,8 +27,9 @@ function run(command, args) {
 
 if (!process.env.VERDICT_CLONE) {
   const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-  if (Number.parseInt(process.versions.node, 10) < Number(engines.node.slice('>='.length))) {
-    console.error(`verdict: This is Node ${process.versions.node}, and Node ${engines.node} is needed.`)
+  const why = whyNodeIsOld(engines.node)
+  if (why) {
+    console.error(why)
     process.exit(1)
   }
   if (!existsSync(rolldown)) {

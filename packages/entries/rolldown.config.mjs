@@ -2,6 +2,7 @@ import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, normalize, posix } from 'node:path'
 import { dts } from 'rolldown-plugin-dts'
+import { whyNodeIsOld } from './node-version.mjs'
 
 const folder = import.meta.dirname
 const dist = join(folder, '../../dist')
@@ -80,9 +81,10 @@ export default function load() {
   throw new Error('LMDB has no binary for ' + process.platform + ' on ' + process.arch + ': was it installed without optional dependencies?', { cause: errors[0] })
 }`
 
+const ifNodeIsOld = (fail) => `{ const why = (${whyNodeIsOld})('${manifest.engines.node}'); if (why) { ${fail} } }`
 // Other runtimes claim some version of Node, and get their own message later.
-const oldNode = `if (parseInt(process.versions.node, 10) < ${manifest.engines.node.slice(2)} && !process.versions.bun && !process.versions.deno) throw new Error(
-  'verdict: This is Node ' + process.versions.node + ', and Node ${manifest.engines.node} is needed.')`
+const throwIfOld = ifNodeIsOld('if (!process.versions.bun && !process.versions.deno) throw new Error(why)')
+const exitIfOld = ifNodeIsOld('console.error(why); process.exit(1)')
 // By `require`, which the bundler of a user sees as well.
 const missing = (driver, entry) => `try { require('${driver}') } catch (cause) {
   if (cause.code !== 'MODULE_NOT_FOUND' || !cause.message.includes("'${driver}'")) throw cause
@@ -95,11 +97,12 @@ const beforeUndici = 'chunks/earlier-dispatcher'
 
 /** Returns the checks that run before a file loads anything, for faults whose own errors would not name the cause. */
 function before({ isEntry, name, fileName, imports }) {
-  if (name === 'bin' || name === peerChecks) return '' // the command checks Node in its own way
+  if (name === 'bin') return exitIfOld
+  if (name === peerChecks) return ''
   const peers = Object.keys(manifest.peerDependenciesMeta).filter((peer) => imports.map(packageOf).includes(peer))
   const pathOf = (chunk) => `./${posix.relative(posix.dirname(fileName), chunk)}.cjs`
   return [
-    ...(isEntry ? [oldNode] : []),
+    ...(isEntry ? [throwIfOld] : []),
     ...(peers.length > 0 ? [`require('${pathOf(peerChecks)}').checkPeers(${JSON.stringify(peers)})`] : []),
     ...(peers.includes('undici') ? [`require('${pathOf(beforeUndici)}')`] : []),
     ...peers.filter((peer) => peer in drivers).map((driver) => missing(driver, drivers[driver])),

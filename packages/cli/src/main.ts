@@ -1,17 +1,13 @@
 #!/usr/bin/env node
-import { neededNode, version } from './version.ts'
+import { version } from './version.ts'
 
 const args = process.argv.slice(2)
 /** What the program can answer without loading any command. */
 const overviewArguments: ReadonlySet<string | undefined> = new Set(['--help', '-h', 'help', '--version', '-V'])
 
 // Without top-level await: the program is packed as CommonJS, which has none.
-if (Number.parseInt(process.versions.node, 10) < Number(neededNode.slice('>='.length))) {
-  process.stderr.write(`verdict: Node ${neededNode} is required, but this is Node ${process.versions.node}.\n`)
-  process.exitCode = 1
-}
 // Telemetry has to start before any module of the coordinator is loaded.
-else if (args.length === 1 && args[0] === 'replica') void import('./replica-main.ts')
+if (args.length === 1 && args[0] === 'replica') void import('./replica-main.ts')
 else void runCommand()
 
 async function runCommand(): Promise<void> {

@@ -1,5 +1,2 @@
 /** This package's version: `verdict --version` prints it, and a replica's telemetry carries it. */
 export const version = '0.13.0'
-
-/** The Node version that the package `verdict` requires in its `engines`. */
-export const neededNode = '>=26'

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -158,15 +158,29 @@ test('`verdict console` has its page, though NATS does not answer', async () => 
   }
 })
 
+const asOldNode = [
+  '--import',
+  "data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.16.0' })",
+]
+const oldNodeMessage = 'verdict: This is Node 24.16.0, and Node >=26 is needed.'
+
+test.each(['status', 'replica'])('the command %s reports the required Node version', (command) => {
+  const args = [...asOldNode, user.path('node_modules/verdict/dist/bin.cjs'), command]
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
+  expect({ status, stdout, stderr }).toEqual({ status: 1, stdout: '', stderr: `${oldNodeMessage}\n` })
+})
+
+test('the build reports the required Node version', () => {
+  const build = join(import.meta.dirname, '../../../infra/release/prepare.mjs')
+  const { status, stderr } = spawnSync(process.execPath, [...asOldNode, build], { encoding: 'utf8', env: {} })
+  expect({ status, stderr }).toEqual({ status: 1, stderr: `${oldNodeMessage}\n` })
+})
+
 test.each(['verdict', 'verdict/client', 'verdict/participant'])(
   '%s reports the required Node version',
   async (entry) => {
-    const asOldNode = [
-      '--import',
-      "data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.16.0' })",
-    ]
     const loaded = user.run('node', ...asOldNode, '-e', `require('${entry}')`)
-    await expect(loaded).rejects.toThrow('This is Node 24.16.0, and Node >=26 is needed.')
+    await expect(loaded).rejects.toThrow(oldNodeMessage)
   },
 )
 
