@@ -1,4 +1,4 @@
-// `npm run hosts`: reads the command line, and starts either a series of scenarios or a benchmark.
+// `npm run lab -- hosts`: reads the command line, and starts either a series of scenarios or a benchmark.
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { natsProgram } from '../../infra/servers/nats.ts'
@@ -11,7 +11,7 @@ import { runSeries } from './scenario-series.ts'
 import type { SiteOptions } from './site.ts'
 import { measureSizing } from './sizing.ts'
 
-const usage = `Usage: npm run hosts -- SCENARIO... [options]
+const usage = `Usage: npm run lab -- hosts SCENARIO... [options]
 
 Runs the README's two services against real servers in network namespaces, and causes the fault of each scenario. It needs root.
 

@@ -1,6 +1,6 @@
 /**
  * Kills replicas under load for as long as wanted, and holds what was acknowledged against what is there:
- * `npm run endurance:raft`.
+ * `npm run lab -- endurance:raft`.
  */
 import { isDeepStrictEqual, parseArgs } from 'node:util'
 import { audit, flawless } from '../processes/raft/audit.ts'
@@ -8,7 +8,7 @@ import { crashReplicas } from '../processes/raft/crashes.ts'
 import { Group } from '../processes/raft/group.ts'
 import { Load } from '../processes/raft/load.ts'
 
-const usage = `npm run endurance:raft -- [--seconds 120] [--lanes 64] [--consensus paxos]
+const usage = `npm run lab -- endurance:raft [--seconds 120] [--lanes 64] [--consensus paxos]
 
 Runs three replicas as processes, with so many proposals in flight, and kills leaders, followers and two at once with kill -9, again and
 again. Then reads the ledgers of all three: what was acknowledged is there, once, and the three are the same.

@@ -1,8 +1,8 @@
-/** Lets a replica join over a thin link while others write: `npm run joining`. */
+/** Lets a replica join over a thin link while others write: `npm run lab -- joining`. */
 import { parseArgs } from 'node:util'
 import { joinOverThinLink } from '../processes/raft/joining.ts'
 
-const usage = `npm run joining -- [--megabytes 60] [--kilobytes-per-second 250] [--writes 100]
+const usage = `npm run lab -- joining [--megabytes 60] [--kilobytes-per-second 250] [--writes 100]
 
 Three replicas as processes have so many megabytes of state. A fourth one joins over a link of so many kilobytes a second, while so many
 commands of 400 bytes are written each second. Prints how large the stores are meanwhile.

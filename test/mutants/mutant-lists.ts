@@ -62,7 +62,7 @@ import { tokenMutants } from './token-mutants.ts'
 import { valueMutants } from './value-mutants.ts'
 import { visibilityMutants } from './visibility-mutants.ts'
 
-/** All mutants, by the names that `npm run mutants` takes. */
+/** All mutants, by the names that `npm run lab -- mutants` takes. */
 export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   raft: raftMutants,
   protocol: [...protocolMutants, ...chainHistoryMutants, ...deadlockMutants],

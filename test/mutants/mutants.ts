@@ -7,7 +7,7 @@ import { lists, sampleOf } from './mutant-lists.ts'
 import { MutantRunner } from './mutant-runner.ts'
 import { divide, groupByFile, selectCatchers } from './mutant-selection.ts'
 
-const usage = `npm run mutants -- [LIST] [WORD ...] [--share K/N] [--sample SEED] [--histories H] [--seeds N] [--alone] [--jobs N]
+const usage = `npm run lab -- mutants [LIST] [WORD ...] [--share K/N] [--sample SEED] [--histories H] [--seeds N] [--alone] [--jobs N]
 
 Runs all mutants, those of one list such as "protocol", or those that have all the words, as in "raft image".
 

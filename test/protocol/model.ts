@@ -1,6 +1,6 @@
 /**
- * Visits every state of small worlds in which the product's own cores run: `npm run model`, some of them:
- * `npm run model -- commit reruns`, larger ones: `npm run model -- --large`. `npm run mutants -- model` takes rules
+ * Visits every state of small worlds in which the product's own cores run: `npm run lab -- model`, some of them:
+ * `npm run lab -- model commit reruns`, larger ones: `npm run lab -- model --large`. `npm run lab -- mutants model` takes rules
  * out, and sees that each gives a counterexample.
  */
 import { largeScenarios, scenarios } from './scenarios.ts'

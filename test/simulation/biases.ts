@@ -25,7 +25,7 @@ const appending = [
 ] as const
 
 /**
- * Mixes that reach what few histories reach. CI runs the first seeds of each, and `npm run mutants` all of them without
+ * Mixes that reach what few histories reach. CI runs the first seeds of each, and `npm run lab -- mutants` all of them without
  * the rules that they guard.
  */
 export const biases = {

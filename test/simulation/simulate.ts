@@ -1,5 +1,5 @@
 /**
- * Runs histories of the whole system: `npm run simulate -- --seeds 1000 --from 1`, or one with its trace: `--from 17
+ * Runs histories of the whole system: `npm run lab -- simulate --seeds 1000 --from 1`, or one with its trace: `--from 17
  * --trace`. `--with voteLost=0.5` sets the rate of one fault in all of them. With `--picture` it draws one transaction.
  */
 import { parseArgs } from 'node:util'
@@ -24,7 +24,7 @@ import { runVisibilityHistory, visibilityStates } from './visibility/visibility-
 // The checks read the messages of errors, which have their details only in tests and in development.
 process.env['NODE_ENV'] = 'test'
 
-const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within SECONDS] [--first] [--trace] [--with NAME=VALUE ...]
+const usage = `npm run lab -- simulate [--seeds N] [--from S | --seed S] [--within SECONDS] [--first] [--trace] [--with NAME=VALUE ...]
 
   --seeds N  how many histories (default 100; 1 with --trace)
   --from S   the first seed (default 1)
@@ -129,7 +129,7 @@ async function simulate(from: number, count: number, trace: boolean): Promise<nu
     } catch (error) {
       failed += 1
       console.log(`${error instanceof Error ? error.message : String(error)}`)
-      console.log(`To repeat it: npm run simulate -- --from ${seed}${mix} --trace\n`)
+      console.log(`To repeat it: npm run lab -- simulate --from ${seed}${mix} --trace\n`)
     }
   }
   const seconds = (performance.now() - startedMs) / 1_000

@@ -77,12 +77,21 @@ test('the index of the manual links to every page except the runbooks', () => {
   expect(pages.filter((page) => !read('docs/README.md').includes(`](${page})`))).toEqual([])
 })
 
-test('each command is in CONTRIBUTING.md, or in the list that `npm run lab` prints', async () => {
-  const documented = `${read('README.md')}${read('CONTRIBUTING.md')}${await printedBy('lab')}`
+test('each script is in the README or in CONTRIBUTING.md', () => {
+  const documented = `${read('README.md')}${read('CONTRIBUTING.md')}`
   const missing = Object.keys(scripts).filter(
     (name) => !new RegExp(`npm (run )?(-s )?${name}(?![\\w:])`).test(documented),
   )
   expect(missing.filter((name) => !name.startsWith('check:') && name !== 'prepare')).toEqual([])
-  const listed = [...(await printedBy('lab')).matchAll(/npm run (\S+)/g)].map(([, name = '']) => name)
-  expect(listed.filter((name) => !(name in scripts))).toEqual([])
+  expect(Object.keys(scripts).length).toBeLessThanOrEqual(20)
+})
+
+test('`npm run lab` lists its tools, and passes the arguments and the exit code of one on', async () => {
+  expect(await printedBy('lab')).toContain('npm run lab -- simulate --seeds')
+  const lab = (...args: string[]) => promisify(execFile)(process.execPath, ['infra/lab.ts', ...args], { cwd: root })
+  await expect(lab('bench', 'speed')).rejects.toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('no benchmark speed'),
+  })
+  await expect(lab('simulator')).rejects.toMatchObject({ code: 2, stderr: expect.stringContaining('one of simulate,') })
 })

@@ -157,7 +157,7 @@ function hosts(version: string, scenarios: readonly string[]): Case[] {
     entries: ['test/hosts/hosts.ts'],
     runs: 'in-batch',
     commands: () => [
-      { script: 'hosts', args: [`--nats=${version}`, name], count: (output) => countScenario(output, name) },
+      { script: 'lab', args: ['hosts', `--nats=${version}`, name], count: (output) => countScenario(output, name) },
     ],
   }))
 }
@@ -178,13 +178,13 @@ const models: readonly Case[] = [
     part: 'model',
     name: 'the commit protocol',
     entries: ['test/protocol/model.ts'],
-    commands: () => [{ script: 'model', args: ['--large'], count: countStates }],
+    commands: () => [{ script: 'lab', args: ['model', '--large'], count: countStates }],
   },
   {
     part: 'model',
     name: 'consensus',
     entries: ['packages/raft/test/search/every-state.ts'],
-    commands: () => [{ script: 'model:raft', args: [], count: countStates }],
+    commands: () => [{ script: 'lab', args: ['model:raft'], count: countStates }],
   },
 ]
 
@@ -195,7 +195,7 @@ function mutants(): Case[] {
     entries: ['test/mutants/mutants.ts', ...allTests],
     needs: ['servers'],
     runs: 'alone',
-    commands: () => [{ script: 'mutants', args: [`--share=${index + 1}/${mutantShares}`], count: countRuns }],
+    commands: () => [{ script: 'lab', args: ['mutants', `--share=${index + 1}/${mutantShares}`], count: countRuns }],
   }))
 }
 

@@ -38,7 +38,7 @@ function simulator(name: string, fixedSeeds: number, mixes: readonly Overrides[]
     mixes.map((mix) => {
       const given = Object.entries({ batches: 1, ...Object.fromEntries(mix) })
       const args = [...range, ...given.flatMap((pair) => ['--with', pair.join('=')])]
-      return { script: 'simulate', args, count: countRuns }
+      return { script: 'lab', args: ['simulate', ...args], count: countRuns }
     })
   return {
     part: `simulate-${name}`,
@@ -75,7 +75,7 @@ function batches(
 
 function chaos(name: string, option: string, ...more: readonly string[]): Search {
   const search = (seed: number, minutes: number): Command[] => [
-    { script: 'chaos', args: [option, minutes, '--seed', seed, ...more], count: countChaos },
+    { script: 'lab', args: ['chaos', option, minutes, '--seed', seed, ...more], count: countChaos },
   ]
   const replay = (seed: number): Command[] => search(seed, replayedChaosMinutes)
   return { part: `chaos-${name}`, ...chaosRun, runs: 'alone', fixedSeeds: 0, search, replay }
@@ -105,8 +105,8 @@ function differential(name: string, fixedSeeds: number, args: readonly string[])
     { part: `differential-${name}`, entries, needs: ['servers'], runs, fixedSeeds },
     20,
     (from, seeds) => ({
-      script: 'differential',
-      args: [...args, '--from', from, '--seeds', seeds],
+      script: 'lab',
+      args: ['differential', ...args, '--from', from, '--seeds', seeds],
       count: (output) => countPrograms(output, args.includes('--previous') ? diagnoses : passes),
     }),
   )
@@ -176,8 +176,8 @@ const searches: readonly Search[] = [
       { part: `simulate-${consensus}`, entries: ['packages/raft/test/simulation/simulate.ts'], fixedSeeds: 60 },
       10,
       (from, seeds) => ({
-        script: 'simulate:raft',
-        args: ['--consensus', consensus, '--from', from, '--seeds', seeds],
+        script: 'lab',
+        args: ['simulate:raft', '--consensus', consensus, '--from', from, '--seeds', seeds],
         count: countRuns,
       }),
     ),
@@ -193,7 +193,7 @@ const searches: readonly Search[] = [
   batches(
     { part: 'races', entries: ['test/processes/races/races.ts'], needs: ['servers'], fixedSeeds: 45 },
     45,
-    (from, seeds) => ({ script: 'races', args: ['--from', from, '--seeds', seeds], count: countRuns }),
+    (from, seeds) => ({ script: 'lab', args: ['races', '--from', from, '--seeds', seeds], count: countRuns }),
   ),
   histories(),
   chaos('calls', '--calls'),
@@ -226,6 +226,8 @@ export const freshSearches: readonly Case[] = [
     part: 'chaos-locks',
     ...chaosRun,
     ...fresh,
-    commands: (_, minutes) => [{ script: 'chaos', args: ['--locks', '--minutes', minutes], count: countLockedWrites }],
+    commands: (_, minutes) => [
+      { script: 'lab', args: ['chaos', '--locks', '--minutes', minutes], count: countLockedWrites },
+    ],
   },
 ]

@@ -9,7 +9,7 @@ interface Benchmark {
 
 const transfer = () => import('./transfer/transfer.ts')
 
-/** The benchmarks of `npm run bench -- NAME`. */
+/** The benchmarks of `npm run lab -- bench NAME`. */
 export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
   Object.entries<Benchmark>({
     transfer: { what: 'measures a transfer across two services and compares it with a baseline', run: transfer },
@@ -25,21 +25,9 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
       flag: '--opposite',
     },
     snapshots: { what: 'measures what snapshots cost the transfers beside them', run: transfer, flag: '--snapshots' },
-    branches: {
-      what: "measures the leader's cost for 2 to 128 branches and for many in-doubt transactions",
-      run: () => import('./branches/branches.ts'),
-    },
     capacity: {
       what: 'measures the CPU time, memory and disk space that one group needs under load',
       run: () => import('./capacity/capacity.ts'),
-    },
-    chain: {
-      what: 'compares a call chain with direct calls, and measures HTTP bodies by size',
-      run: () => import('./chain/chain.ts'),
-    },
-    coordination: {
-      what: 'measures settings, and how soon a lock is handed over, also after kill -9',
-      run: () => import('./coordination/coordination.ts'),
     },
     failover: {
       what: 'measures how soon a new leader is elected after kill -9',
@@ -49,19 +37,10 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
       what: 'compares locks, deferred calls, local transactions, HTTP calls and the start with their alternatives',
       run: () => import('./features/features.ts'),
     },
-    growth: {
-      what: "measures a transaction's cost as branches, in-doubt transactions, journals and values grow, and the outbox beside a backlog",
-      run: () => import('./growth/growth.ts'),
-    },
-    idle: { what: 'measures the resource use of an idle group', run: () => import('./idle/idle.ts') },
     keys: { what: 'measures what an idempotency key costs', run: () => import('./keys/keys.ts') },
     overload: {
       what: 'overloads a shop, and reports how many orders still commit',
       run: () => import('./overload/overload.ts'),
-    },
-    prisma: {
-      what: 'measures the CPU time and memory of a branch that uses Prisma',
-      run: () => import('./prisma/prisma.ts'),
     },
     raft: {
       what: 'measures only the consensus log, and compares it with etcd if etcd is on PATH',
@@ -74,10 +53,6 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
     serializable: {
       what: "measures what isolationLevel: 'serializable' costs, with TPC-C and unfavourable cases",
       run: () => import('./serializable/serializable.ts'),
-    },
-    statements: {
-      what: 'measures what a PostgreSQL branch adds to one statement',
-      run: () => import('./statements/statements.ts'),
     },
     telemetry: {
       what: 'measures the same transfer with and without telemetry',

@@ -1,4 +1,4 @@
-// `npm run bench -- [NAME] [options]`: runs the benchmark with this name. The default is `transfer`.
+// `npm run lab -- bench [NAME] [options]`: runs the benchmark with this name. The default is `transfer`.
 import { argv } from 'node:process'
 import { benchmarks } from './benchmarks.ts'
 import { isUsageError, UsageError } from './common/options.ts'
@@ -14,6 +14,6 @@ try {
 } catch (error) {
   if (!isUsageError(error)) throw error
   const help = name && benchmark ? `${name} --help` : '--help'
-  console.error(`${error.message}\nTo see the options, run: npm run bench -- ${help}`)
+  console.error(`${error.message}\nTo see the options, run: npm run lab -- bench ${help}`)
   process.exitCode = 2
 }

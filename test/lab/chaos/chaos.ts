@@ -1,4 +1,4 @@
-/** Breaks everything that can break, at random, while money moves: `npm run chaos -- --help`. */
+/** Breaks everything that can break, at random, while money moves: `npm run lab -- chaos --help`. */
 import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -16,10 +16,10 @@ import { enterSandbox } from './sandbox.ts'
 import { System } from './system.ts'
 import { TransferTotals } from './transfer-totals.ts'
 
-const usage = `npm run chaos -- [--minutes 10] [--seed N] [--keep] [--plain-nats]
-npm run chaos -- --calls 10 [--seed N] [--keep] [--plain-nats]
-npm run chaos -- --mysql 10 [--seed N] [--keep] [--plain-nats]
-npm run chaos -- --locks [--minutes 2] [--plain-nats]
+const usage = `npm run lab -- chaos [--minutes 10] [--seed N] [--keep] [--plain-nats]
+npm run lab -- chaos --calls 10 [--seed N] [--keep] [--plain-nats]
+npm run lab -- chaos --mysql 10 [--seed N] [--keep] [--plain-nats]
+npm run lab -- chaos --locks [--minutes 2] [--plain-nats]
 
 Three hosts with three processes of verdict server, two PostgreSQL servers, five instances of three participants and three clients, that
 move money between accounts, while processes and servers are killed and paused, disks filled and the network cut, at random. An auditor reads

@@ -1,9 +1,9 @@
-/** Kills the leader again and again under load, and counts what that cost its clients: `npm run kills -- --help`. */
+/** Kills the leader again and again under load, and counts what that cost its clients: `npm run lab -- kills --help`. */
 import { parseArgs } from 'node:util'
 import { median } from '../bench/common/median.ts'
 import { killLeaders } from './leader-kills.ts'
 
-const usage = `npm run kills -- [--kills 100] [--plain-nats]
+const usage = `npm run lab -- kills [--kills 100] [--plain-nats]
 
 Kills the leading coordinator so often, with kill -9, while 24 transfers are in flight. A client whose commit reached the dying leader goes on
 at the next one: nothing is aborted, nothing is in doubt, no operation runs twice. Prints the pauses; exit code 1 if anything else was seen.

@@ -10,7 +10,7 @@ import { compareSteady } from './steady.ts'
 import { compareTakeover } from './takeover.ts'
 import { compareWrites } from './writes.ts'
 
-export const usage = `npm run compare -- [COMPARISON] [--write]
+export const usage = `npm run lab -- compare [COMPARISON] [--write]
 
 Prints one figure of Raft and one of Paxos. Without a comparison, it runs all that docs/internals/consensus.md has. All but the last run on virtual
 time, and print the same each time.

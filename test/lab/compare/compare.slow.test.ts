@@ -10,7 +10,7 @@ test('the page has comparisons that are quick to repeat', () => {
 })
 
 test.each(quick)(
-  'docs/internals/consensus.md has the present figures of "%s": npm run compare -- --write',
+  'docs/internals/consensus.md has the present figures of "%s": npm run lab -- compare --write',
   async (command) => {
     expect(await runComparison(command)).toEqual(figures.get(command))
   },

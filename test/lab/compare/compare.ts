@@ -1,4 +1,4 @@
-/** Raft and Paxos in the same scenes: `npm run compare -- --help`. */
+/** Raft and Paxos in the same scenes: `npm run lab -- compare --help`. */
 import { runComparison, usage } from './commands.ts'
 import { readFigures, writeFigures } from './page.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Runs for long, and looks whether anything grows: `npm run soak -- --minutes 30`, or
- * `npm run soak -- --simulated 100000000`.
+ * Runs for long, and looks whether anything grows: `npm run lab -- soak --minutes 30`, or
+ * `npm run lab -- soak --simulated 100000000`.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,8 +14,8 @@ import type { Sample, Watched } from './sample.ts'
 import { retentionMs, Shop } from './shop.ts'
 import { gauges, simulate } from './simulated.ts'
 
-const usage = `npm run soak -- --minutes N [--in-flight 32] [--plain-nats] [--svg FILE]
-npm run soak -- --simulated N [--per-epoch 20000] [--svg FILE]
+const usage = `npm run lab -- soak --minutes N [--in-flight 32] [--plain-nats] [--svg FILE]
+npm run lab -- soak --simulated N [--per-epoch 20000] [--svg FILE]
 
   --minutes N      three servers and two banks as processes, under load for so long, keeping half a minute: eight times as long at least
   --in-flight N    transfers at a time

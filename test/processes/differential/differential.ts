@@ -16,7 +16,7 @@ process.env['NODE_ENV'] = 'test'
 
 const libraryNames = [...new Set(serverNames.flatMap((name) => Object.keys(librariesOf(name))))]
 
-const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--layers] [--program P] [--examples 2] [--verbose]
+const usage = `npm run lab -- differential [--server S] [--library L] [--seeds 100] [--from 1] [--layers] [--program P] [--examples 2] [--verbose]
                         [--previous]
 
 Runs generated programs in a branch and on a plain pool, and compares the results. It prints counts for each pair of server and library,

@@ -46,7 +46,7 @@ export function checkRace(seed: number, { programs, delaysMs }: Race, { outcomes
   if (errors.length > 0) kind = 'failed'
   const delays = Object.entries(delaysMs).map(([service, ms]) => `${service} ${ms} ms`)
   const lines = [
-    `seed ${seed}: ${kind} (npm run races -- --from ${seed} --seeds 1)`,
+    `seed ${seed}: ${kind} (npm run lab -- races --from ${seed} --seeds 1)`,
     `delays: ${delays.join(', ')}`,
     ...programs.map(formatProgram),
     ...formatResult({ reads, rows }),

@@ -5,7 +5,7 @@ import { generateRace, generateSlowRace, withDefaultWaits } from './generator.ts
 import type { Race } from './programs.ts'
 import { type OldRelease, System } from './system.ts'
 
-const usage = `npm run races -- [--seeds 100] [--from 1] [--old 0.9.0] [--verbose]
+const usage = `npm run lab -- races [--seeds 100] [--from 1] [--old 0.9.0] [--verbose]
 
 Races generated programs on PostgreSQL, MariaDB and MySQL, and exits with 1 unless their results match a serial order.
 

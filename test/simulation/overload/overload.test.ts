@@ -1,4 +1,4 @@
-// The situations of `npm run bench -- overload`, on virtual time.
+// The situations of `npm run lab -- bench overload`, on virtual time.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterCommit } from '@verdict/client'
 import type { ParticipantContract } from '@verdict/protocol'

@@ -1,6 +1,6 @@
 /**
- * Visits every state of a small group, with Raft and with Paxos: `npm run model:raft`, or of one:
- * `npm run model:raft -- paxos`.
+ * Visits every state of a small group, with Raft and with Paxos: `npm run lab -- model:raft`, or of one:
+ * `npm run lab -- model:raft paxos`.
  */
 import { paxos } from '../../src/core/paxos/paxos.ts'
 import { raft } from '../../src/core/raft/step.ts'

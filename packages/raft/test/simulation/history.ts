@@ -53,7 +53,9 @@ export async function runHistory(
   } catch (cause) {
     const what = cause instanceof Error ? cause.message : String(cause)
     const option = consensus === 'raft' ? '' : ` --consensus ${consensus}`
-    throw new Error(`${what}\nTo see it again: npm run simulate:raft --${option} --from ${seed} --trace`, { cause })
+    throw new Error(`${what}\nTo see it again: npm run lab -- simulate:raft --${option} --from ${seed} --trace`, {
+      cause,
+    })
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Runs histories of the consensus log: `npm run simulate:raft -- --seeds 1000 --from 1`, or one of them with its trace:
+ * Runs histories of the consensus log: `npm run lab -- simulate:raft --seeds 1000 --from 1`, or one of them with its trace:
  * `--from 17 --trace`.
  */
 
@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util'
 import type { ConsensusName } from '../../src/core/log/entry.ts'
 import { runHistory } from './history.ts'
 
-const usage = `npm run simulate:raft -- [--seeds N] [--from S] [--first] [--trace] [--consensus paxos]
+const usage = `npm run lab -- simulate:raft [--seeds N] [--from S] [--first] [--trace] [--consensus paxos]
 
   --seeds N  how many histories (default 100; 1 with --trace)
   --from S   the first seed (default 1)

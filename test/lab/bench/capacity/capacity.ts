@@ -1,4 +1,4 @@
-/** What a transaction costs one group, apart from any database. `npm run bench -- capacity --help`. */
+/** What a transaction costs one group, apart from any database. `npm run lab -- bench capacity --help`. */
 import { parseArgs } from 'node:util'
 import { Cluster, canRunServers } from '../../../../infra/servers/cluster.ts'
 import { Guard } from '../../../../infra/servers/process.ts'
@@ -7,7 +7,7 @@ import { parseCount, parsePositive, UsageError } from '../common/options.ts'
 import { fillStores, storeBytes } from './fill-stores.ts'
 import { LoadedGroup, type Measured, mainThread } from './loaded-group.ts'
 
-const usage = `npm run bench -- capacity [--in-flight 64] [--rounds 3] [--max-records 3000000] [--scale 1]
+const usage = `npm run lab -- bench capacity [--in-flight 64] [--rounds 3] [--max-records 3000000] [--scale 1]
 
 Runs three processes of verdict server, a caller (orders), and two participants without a database (inventory and
 payments). Prints the rate, the CPU time of each process for a transaction, its memory, and the size of the stores.

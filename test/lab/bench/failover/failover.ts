@@ -1,7 +1,7 @@
 /**
  * What a dead leader costs: three replicas as processes, whose leader is killed as `kill -9` does, again and again. And
  * what a slow one does not: leaders that stand still for a part of the election time-out.
- * `npm run bench -- failover --help`.
+ * `npm run lab -- bench failover --help`.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -9,7 +9,7 @@ import { defaultSettings } from '@verdict/raft'
 import { Group } from '../../../processes/raft/group.ts'
 import { Load } from '../../../processes/raft/load.ts'
 
-const usage = `npm run bench -- failover [--json] [--kills 100] [--stalls 40]
+const usage = `npm run lab -- bench failover [--json] [--kills 100] [--stalls 40]
 
 Kills the leader so often, and prints how long it takes until a proposal is committed by the next, which is proposed every few
 milliseconds meanwhile; at the default time-outs of an election. Then lets leaders stand still for a quarter, a half and nine tenths of

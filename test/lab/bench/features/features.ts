@@ -1,4 +1,4 @@
-/** Each feature of the installed package beside what users would pick instead. `npm run bench -- features --help`. */
+/** Each feature of the installed package beside what users would pick instead. `npm run lab -- bench features --help`. */
 import { existsSync, mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -12,7 +12,7 @@ import type { Load } from './programs/harness.ts'
 import { addPrograms, installProject, type Project, packedFile } from './projects.ts'
 import { type DatabaseKind, databaseNames, System } from './systems.ts'
 
-const usage = `npm run bench -- features [--only ${Object.keys(features).join()}] [--database postgres,mysql] [--before FOLDER] [--packed FILE] [--rounds 5] [--quick]
+const usage = `npm run lab -- bench features [--only ${Object.keys(features).join()}] [--database postgres,mysql] [--before FOLDER] [--packed FILE] [--rounds 5] [--quick]
 
 Packs and installs Verdict, runs each case in turns with its peer, and prints a Markdown table. The figures are medians
 for one operation, or for one call of a backlog. A ratio below 1 means that Verdict needs less. Linux only.

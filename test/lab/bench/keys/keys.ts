@@ -1,4 +1,4 @@
-/** What an idempotency key costs. `npm run bench -- keys --help`. */
+/** What an idempotency key costs. `npm run lab -- bench keys --help`. */
 import { parseArgs } from 'node:util'
 import { mediansOf, spreadOf, textOf } from '../common/median.ts'
 import { parseCount } from '../common/options.ts'
@@ -9,7 +9,7 @@ const inFlight = 8
 const turnSeconds = 2
 const warmUpRounds = 4
 
-const usage = `npm run bench -- keys [--rounds 13] [--mysql]
+const usage = `npm run lab -- bench keys [--rounds 13] [--mysql]
 
 Compares the rate of orders with and without an idempotency key, with ${inFlight} in flight in one warm shop.
 --rounds is the number of rounds. Each measures both kinds of order for ${turnSeconds} s.

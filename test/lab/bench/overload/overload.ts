@@ -1,4 +1,4 @@
-/** What a shop does beyond its capacity. `npm run bench -- overload --help`. */
+/** What a shop does beyond its capacity. `npm run lab -- bench overload --help`. */
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { parseCount, parsePositive, UsageError } from '../common/options.ts'
@@ -9,7 +9,7 @@ import { batch, connections, hang, load, pause, retry, sale, slow, type Turn } f
 const knownSituations = ['connections', 'pause', 'load', 'slow', 'hang', 'sale', 'batch', 'retry'] as const
 const knownVariants: readonly Variant[] = ['default', 'option', 'limit', 'plain']
 
-const usage = `npm run bench -- overload [SITUATION...] [--variants ${knownVariants.join(',')}] [--factors 0.5,1,2,5,10]
+const usage = `npm run lab -- bench overload [SITUATION...] [--variants ${knownVariants.join(',')}] [--factors 0.5,1,2,5,10]
   [--new-connections] [--call-first] [--mysql] [--instances 1] [--plot FILE] [--scale 1]
 
 Overloads a shop with and without Verdict. The situations are ${knownSituations.join(', ')}.

@@ -1,7 +1,7 @@
 /**
  * The log, on Raft or Paxos: three replicas as processes on one machine, durable, written to by a client process over
  * NATS. Beside it, in turns, etcd with three members, when it is on PATH, and an older checkout, where one is named.
- * `npm run bench -- raft --help`.
+ * `npm run lab -- bench raft --help`.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { loadavg, tmpdir } from 'node:os'
@@ -16,7 +16,7 @@ import { Generator } from '../common/generator-process.ts'
 import { CpuTimes, childrenOf, flushProbeUs } from '../common/machine.ts'
 import { mediansOf } from '../common/median.ts'
 
-const usage = `npm run bench -- raft [--json] [--in-flight 1,16,64,256,1024] [--seconds 3] [--rounds 3] [--etcd-client http2]
+const usage = `npm run lab -- bench raft [--json] [--in-flight 1,16,64,256,1024] [--seconds 3] [--rounds 3] [--etcd-client http2]
                       [--etcd-connections 16] [--warm-up 10000] [--before FOLDER] [--profile FOLDER] [--consensus raft,paxos]
 
 Prints for each number of writes in flight, as medians over the rounds: committed entries a second, median and 99th percentile of the

@@ -1,4 +1,4 @@
-/** What `startService` costs requests that use no transaction. `npm run bench -- requests --help`. */
+/** What `startService` costs requests that use no transaction. `npm run lab -- bench requests --help`. */
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { root } from '../common/checkout.ts'
@@ -9,7 +9,7 @@ import { ask, type Cost, measure, newService, startServers } from './services.ts
 
 const knownRoutes = ['empty', 'query', 'fetch', 'http', 'promises']
 
-const usage = `npm run bench -- requests [--json] [--routes query] [--starts 3] [--warm-up 12000] [--requests 6000] [--node PATH] [--built]
+const usage = `npm run lab -- bench requests [--json] [--routes query] [--starts 3] [--warm-up 12000] [--requests 6000] [--node PATH] [--built]
 
 Sends the same requests to two Express services at the same time, one of which has called startService. Prints for each
 route the CPU time of a request, and the bytes of it that reach V8's old space.

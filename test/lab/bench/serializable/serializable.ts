@@ -1,4 +1,4 @@
-/** What `isolationLevel: 'serializable'` costs. `npm run bench -- serializable --help`. */
+/** What `isolationLevel: 'serializable'` costs. `npm run lab -- bench serializable --help`. */
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -27,7 +27,7 @@ import {
   workloads,
 } from './workloads.ts'
 
-const usage = `npm run bench -- serializable [--rounds 8] [--seconds 1] [--warm-up 5] [--before FOLDER] [--workloads ${Object.keys(workloads).join()}]
+const usage = `npm run lab -- bench serializable [--rounds 8] [--seconds 1] [--warm-up 5] [--before FOLDER] [--workloads ${Object.keys(workloads).join()}]
 
 Measures transactions over three services on one PostgreSQL server, with ${terminals} in flight. The variants take turns:
 

@@ -1,6 +1,6 @@
 /**
  * What telemetry costs: the transfer benchmark without it, with metrics alone, with a tenth of all transactions
- * sampled, and with all of them, in every process (client, services, replicas). `npm run bench -- telemetry --help`.
+ * sampled, and with all of them, in every process (client, services, replicas). `npm run lab -- bench telemetry --help`.
  *
  * Each turn starts a new system with empty stores, warms it up, measures, and stops it: what differs from one start to
  * the next (which code was compiled how, where a file lies) would otherwise look like a cost of one variant, however
@@ -21,7 +21,7 @@ import { noOpSpanMicroseconds } from './no-op.ts'
 import { telemetryShare } from './profile.ts'
 import { Sink } from './sink-process.ts'
 
-const usage = `npm run bench -- telemetry [--json] [--in-flight 32] [--warm-up 15] [--seconds 15] [--rounds 4] [--before FOLDER] [--profile] [--plain-nats]
+const usage = `npm run lab -- bench telemetry [--json] [--in-flight 32] [--warm-up 15] [--seconds 15] [--rounds 4] [--before FOLDER] [--profile] [--plain-nats]
 
 Prints for each variant, as medians over the rounds: rate, median and 99th percentile, the ratio of rates to \`off\` in the same round with
 its least and greatest value, the CPU seconds per 1,000 transfers of all processes but the sink with the same ratio, that ratio again with the servers' CPU as the

@@ -1,5 +1,5 @@
 /**
- * The contended workload of `npm run bench`: transfers in both directions between a few accounts, which deadlock across
+ * The contended workload of `npm run lab -- bench`: transfers in both directions between a few accounts, which deadlock across
  * the two banks.
  */
 import type { Work } from '../common/generator-process.ts'

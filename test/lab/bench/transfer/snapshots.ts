@@ -1,4 +1,4 @@
-/** The snapshot workload of `npm run bench`: what one snapshot per second costs the transfers beside it. */
+/** The snapshot workload of `npm run lab -- bench`: what one snapshot per second costs the transfers beside it. */
 import { median, spreadOf, textOf } from '../common/median.ts'
 import type { Measurement, System } from './system.ts'
 

@@ -1,7 +1,7 @@
 /**
  * The transfer: one debit and one credit at two services, each with its own database server, as one transaction. Beside
  * it, in the same run and in turns, the baseline: the same two prepared transactions driven by
- * hand, with no log; and, where one is named, an older checkout. `npm run bench -- --help`.
+ * hand, with no log; and, where one is named, an older checkout. `npm run lab -- bench --help`.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

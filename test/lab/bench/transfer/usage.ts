@@ -1,7 +1,7 @@
 import { warmUpTransfers } from './system.ts'
 
-/** The text of `npm run bench -- --help`. */
-export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--plain-nats] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http [--rows saga,verdict] [--starts 1] | --counts [--by-file]] [--transfers 1000] [--flush-ms 1] [--round-trip-ms 0.5]
+/** The text of `npm run lab -- bench --help`. */
+export const usage = `npm run lab -- bench [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--plain-nats] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http [--rows saga,verdict] [--starts 1] | --counts [--by-file]] [--transfers 1000] [--flush-ms 1] [--round-trip-ms 0.5]
 
 The row default has the default options: the client waits until plain reads see the transfer. The row decided waits only for the decision (wait: 'decided').
 Prints for each number of transfers in flight: rate, its ratio to the baseline's, median and 99th percentile, milliseconds of CPU for a transfer

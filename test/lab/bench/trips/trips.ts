@@ -1,4 +1,4 @@
-/** Counts what the README's order waits for. `npm run bench -- trips --help`. */
+/** Counts what the README's order waits for. `npm run lab -- bench trips --help`. */
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -8,7 +8,7 @@ import { UsageError } from '../common/options.ts'
 import { type Counts, casesOn, countOrders } from './count-orders.ts'
 import { type DatabaseKind, databaseNames } from './databases.ts'
 
-const usage = `npm run bench -- trips [--database postgres,mysql,mariadb] [--cases default,key] [--before FOLDER] [--json]
+const usage = `npm run lab -- bench trips [--database postgres,mysql,mariadb] [--cases default,key] [--before FOLDER] [--json]
 
 Counts the round trips, messages and flushes that the README's order waits for in sequence, on three processes of
 verdict server. It needs Linux, a C compiler and nats-server, and takes about two minutes for each database.

@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import pg from 'pg'
 import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
 import { until } from '../../../../infra/servers/until.ts'
-import type { Link } from '../chain/chain-service.ts'
 import { startClient } from '../common/client.ts'
 import { startCoordinators } from '../common/coordinators.ts'
 import { accounts, openingCents } from '../transfer/bank.ts'
 import { postgresStore } from '../transfer/bank-store.ts'
+import type { Called } from './called-service.ts'
 
 export type Variant = 'default' | 'never'
 
@@ -32,13 +32,13 @@ export async function startServices(stack: AsyncDisposableStack, isPlainNats: bo
   const pool = stack.adopt(new pg.Pool({ connectionString: callerUrl }), (opened) => opened.end())
   const verdict = await startClient({ servers: await cluster.addressFor('bench'), database: pool })
   stack.defer(() => verdict.stop())
-  const environment = { NAME: 'called', DATABASE_URL: calledUrl, NATS_URL: await cluster.addressFor('called') }
+  const environment = { DATABASE_URL: calledUrl, NATS_URL: await cluster.addressFor('called') }
   let commits = 0
   return {
     async addInstance() {
       // Its errors are shown, because a wait that ends early would distort the result.
       const instance = new Process({
-        command: nodeCommand('test/lab/bench/chain/chain-service.ts'),
+        command: nodeCommand('test/lab/bench/waits/called-service.ts'),
         environment,
         showsErrors: true,
       })
@@ -49,7 +49,7 @@ export async function startServices(stack: AsyncDisposableStack, isPlainNats: bo
       await verdict.transaction(
         async (tx) => {
           await pool.query('update account set cents = cents + 1 where id = $1', [lockedRow])
-          await tx.on<Link>('called').write(calledRow)
+          await tx.on<Called>('called').write(calledRow)
         },
         variant === 'never' ? { waitForCommits: 'never' } : {},
       )

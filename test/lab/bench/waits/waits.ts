@@ -1,4 +1,4 @@
-/** What the wait for earlier commits costs. `npm run bench -- waits --help`. */
+/** What the wait for earlier commits costs. `npm run lab -- bench waits --help`. */
 import { parseArgs } from 'node:util'
 import { estimate, formatEstimate } from '../common/confidence.ts'
 import { CpuTimes } from '../common/machine.ts'
@@ -6,7 +6,7 @@ import { median } from '../common/median.ts'
 import { parseCount, parsePositive } from '../common/options.ts'
 import { type Services, startServices, type Variant } from './services.ts'
 
-const usage = `npm run bench -- waits [--rounds 14] [--seconds 0.6] [--warm-up 10] [--plain-nats]
+const usage = `npm run lab -- bench waits [--rounds 14] [--seconds 0.6] [--warm-up 10] [--plain-nats]
 
 Measures a transaction that locks a row and then calls a service, by default and with waitForCommits: 'never'. Linux only.
 
