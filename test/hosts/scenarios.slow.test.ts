@@ -1,4 +1,6 @@
-/** Three scenarios on the test hosts. They run beside other tests, so they check no times. `npm run lab -- hosts` does. */
+/**
+ * Three scenarios on the test hosts. They run beside other tests, so they check no times. `npm run lab -- hosts` does.
+ */
 import { describe, expect, test } from 'vitest'
 import { memoryFolder } from '../../infra/servers/memory-folder.ts'
 import { patienceMs } from '../../infra/servers/until.ts'

@@ -1,7 +1,7 @@
 /**
  * Visits every state of small worlds in which the product's own cores run: `npm run lab -- model`, some of them:
- * `npm run lab -- model commit reruns`, larger ones: `npm run lab -- model --large`. `npm run lab -- mutants model` takes rules
- * out, and sees that each gives a counterexample.
+ * `npm run lab -- model commit reruns`, larger ones: `npm run lab -- model --large`. `npm run lab -- mutants model`
+ * takes rules out, and sees that each gives a counterexample.
  */
 import { largeScenarios, scenarios } from './scenarios.ts'
 import { type Found, search } from './search.ts'

@@ -25,8 +25,8 @@ const appending = [
 ] as const
 
 /**
- * Mixes that reach what few histories reach. CI runs the first seeds of each, and `npm run lab -- mutants` all of them without
- * the rules that they guard.
+ * Mixes that reach what few histories reach. CI runs the first seeds of each, and `npm run lab -- mutants` all of them
+ * without the rules that they guard.
  */
 export const biases = {
   'databases that another one replaces until their group has forgotten what it resolved': {

@@ -1,5 +1,6 @@
 /**
- * Runs histories of the whole system: `npm run lab -- simulate --seeds 1000 --from 1`, or one with its trace: `--from 17
+ * Runs histories of the whole system: `npm run lab -- simulate --seeds 1000 --from 1`, or one with its trace: `--from
+ * 17
  * --trace`. `--with voteLost=0.5` sets the rate of one fault in all of them. With `--picture` it draws one transaction.
  */
 import { parseArgs } from 'node:util'

@@ -1,4 +1,6 @@
-/** Kills the leader again and again under load, and counts what that cost its clients: `npm run lab -- kills --help`. */
+/**
+ * Kills the leader again and again under load, and counts what that cost its clients: `npm run lab -- kills --help`.
+ */
 import { parseArgs } from 'node:util'
 import { median } from '../bench/common/median.ts'
 import { killLeaders } from './leader-kills.ts'

@@ -5,7 +5,9 @@ import { mysqlFaults, postgresFaults } from './known-faults.ts'
 import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
 
-/** Seeds for each pair of server and library. `npm run lab -- differential` runs more, and replays one that fails here. */
+/**
+ * Seeds for each pair of server and library. `npm run lab -- differential` runs more, and replays one that fails here.
+ */
 const range = { from: 1, seeds: 28 }
 
 describe.each(serverNames)('on %s', (name) => {

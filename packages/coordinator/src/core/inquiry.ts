@@ -58,9 +58,9 @@ export function answerHolder(
 }
 
 /**
- * The answer to an instance whose waiters have found a prepared branch (rule R38). They skip a branch that is `pending`,
- * and may apply a commit. A branch that may have changed data gets its commit even while the delivery holds it back
- * (rule R7), because otherwise the failure of another service would stop its own.
+ * The answer to an instance whose waiters have found a prepared branch (rule R38). They skip a branch that is
+ * `pending`, and may apply a commit. A branch that may have changed data gets its commit even while the delivery holds
+ * it back (rule R7), because otherwise the failure of another service would stop its own.
  */
 export function answerWaiter(
   record: KnownRecord | undefined,

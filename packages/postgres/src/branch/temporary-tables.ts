@@ -8,7 +8,8 @@ const onCommit = /\bon\s+commit\s+(?:drop|delete)\b/i
 const definition =
   /\btable\s+(?:if\s+not\s+exists\s+)?(?:pg_temp\.)?("[^"]+"|[\w$]+)[^;]*?(?:\bon\s+commit\s+(drop|delete)\b|;|$)/gi
 
-// `pg_depend` has an index by schema, which `pg_class` lacks. In a read-only transaction the rows are those of other code.
+// `pg_depend` has an index by schema, which `pg_class` lacks. In a read-only transaction the rows are those of other
+// code.
 const selectTables = `
   select format('pg_temp.%I', relname) as qualified, lower(relname) as name, pg_relation_size(oid) > 0 as "isUsed" from pg_class
   where oid = any(array(select objid from pg_depend where refclassid = 'pg_namespace'::regclass and refobjid = pg_my_temp_schema()))

@@ -8,7 +8,8 @@ function firstSeeds(count: number): number[] {
 }
 
 /**
- * The seeds that CI runs. Seed 21 has a thin link, and seed 34 a silent follower. `npm run lab -- simulate:raft` runs others.
+ * The seeds that CI runs. Seed 21 has a thin link, and seed 34 a silent follower. `npm run lab -- simulate:raft` runs
+ * others.
  */
 const seeds = firstSeeds(40)
 

@@ -1,6 +1,6 @@
 /**
- * Runs histories of the consensus log: `npm run lab -- simulate:raft --seeds 1000 --from 1`, or one of them with its trace:
- * `--from 17 --trace`.
+ * Runs histories of the consensus log: `npm run lab -- simulate:raft --seeds 1000 --from 1`, or one of them with its
+ * trace: `--from 17 --trace`.
  */
 
 import { parseArgs } from 'node:util'

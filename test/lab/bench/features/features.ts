@@ -1,4 +1,6 @@
-/** Each feature of the installed package beside what users would pick instead. `npm run lab -- bench features --help`. */
+/**
+ * Each feature of the installed package beside what users would pick instead. `npm run lab -- bench features --help`.
+ */
 import { existsSync, mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'

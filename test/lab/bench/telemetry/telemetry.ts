@@ -1,6 +1,7 @@
 /**
  * What telemetry costs: the transfer benchmark without it, with metrics alone, with a tenth of all transactions
- * sampled, and with all of them, in every process (client, services, replicas). `npm run lab -- bench telemetry --help`.
+ * sampled, and with all of them, in every process (client, services, replicas).
+ * `npm run lab -- bench telemetry --help`.
  *
  * Each turn starts a new system with empty stores, warms it up, measures, and stops it: what differs from one start to
  * the next (which code was compiled how, where a file lies) would otherwise look like a cost of one variant, however

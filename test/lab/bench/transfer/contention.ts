@@ -1,6 +1,6 @@
 /**
- * The contended workload of `npm run lab -- bench`: transfers in both directions between a few accounts, which deadlock across
- * the two banks.
+ * The contended workload of `npm run lab -- bench`: transfers in both directions between a few accounts, which deadlock
+ * across the two banks.
  */
 import type { Work } from '../common/generator-process.ts'
 import { median, spreadOf, textOf } from '../common/median.ts'

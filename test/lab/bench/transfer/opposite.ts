@@ -1,4 +1,6 @@
-/** The workload `--opposite` of `npm run lab -- bench`: more customers than the banks have slots, who share no account. */
+/**
+ * The workload `--opposite` of `npm run lab -- bench`: more customers than the banks have slots, who share no account.
+ */
 import { median, spreadOf, textOf } from '../common/median.ts'
 import type { System } from './system.ts'
 
