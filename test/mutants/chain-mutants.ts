@@ -1,5 +1,7 @@
 import { inFile, type Mutant, test } from './mutant.ts'
 
+const background = 'test/processes/libraries/background-queries'
+
 const caught = (file: string, name: string): Mutant['caughtBy'] => [
   inFile(`packages/testing/test/chains/${file}`, name),
 ]
@@ -261,10 +263,24 @@ export const chainMutants: readonly Mutant[] = [
     caughtBy: caught('join', 'aborts the transaction if it is not awaited, instead of committing half of its work'),
   },
   {
+    fault: 'a join without await commits separately from the write before it',
+    package: 'client',
+    code: "kind === 'callback' && !transaction.mayHaveWritten && !transaction.hasWritten",
+    replacement: "kind === 'callback'",
+    caughtBy: [inFile(background, 'a join that follows a write without await aborts the transaction')],
+  },
+  {
+    fault: 'a route that begins with a read runs outside after join(() => next())',
+    package: 'client',
+    code: 'if (this.mayHaveWritten || this.hasWritten) return undefined',
+    replacement: 'if (this.#state.branches.byParticipant.size > 0 || this.hasWritten) return undefined',
+    caughtBy: [inFile(background, 'is also exposed if its route reads at once, and writes after a pause')],
+  },
+  {
     fault: 'join runs in code that an operation has left behind',
     package: 'client',
-    code: "if (phase !== 'running') {\n    const message =\n      explainByAbort",
-    replacement: 'if (false) {\n    const message =\n      explainByAbort',
+    code: "if (phase !== 'running') {\n    // This work",
+    replacement: 'if (false) {\n    // This work',
     caughtBy: caught('join', 'is refused in code that an operation has left behind, and aborts the transaction'),
   },
   {

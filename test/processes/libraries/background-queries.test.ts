@@ -1,6 +1,7 @@
 /** Queries that a callback does not await: those of caches, subscribers and accepted webhooks. */
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
+import { connect, createServer as createHttp2Server } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import type { TransactionOptions } from '@verdict/client'
@@ -69,6 +70,16 @@ describe.each(serverNames.filter((name) => name !== 'mysql' && isAvailable(name)
       debit().catch(ignore)
     })
     await expect(careless).rejects.toThrow(/duplicate|unique/i)
+    expect(await database.takeChanges()).toEqual([])
+  })
+
+  test('a join that follows a write without await aborts the transaction', async () => {
+    using _ = collectWarnings()
+    const transfer = async (): Promise<void> => {
+      await note(1)
+      await shop.join(() => note(2))
+    }
+    await expect(run(() => void transfer().catch(ignore))).rejects.toThrow('left behind')
     expect(await database.takeChanges()).toEqual([])
   })
 
@@ -141,6 +152,73 @@ describe.each(serverNames.filter((name) => name !== 'mysql' && isAvailable(name)
       },
     )
 
+    test.each([0, 1, 2, 3])('a webhook that is stored by join after %i turns is not lost', async (turns) => {
+      let storing: Promise<void> | undefined
+      const store = async (): Promise<void> => {
+        for (let turn = 0; turn < turns; turn++) await setImmediate()
+        await shop.join(() => note(1))
+      }
+      const status = await request((response) =>
+        run(() => {
+          response.writeHead(202).end()
+          storing = store()
+        }),
+      )
+      await storing
+      await inProcess.idle()
+      expect([status, await database.takeChanges()]).toEqual([202, ['note 1']])
+    })
+
+    test('a webhook that is answered through its HTTP/2 stream is not lost', async () => {
+      const committed = Promise.withResolvers<void>()
+      const storing = Promise.withResolvers<void>()
+      await using server = createHttp2Server((_, response) => {
+        const store = (): void => storing.resolve(committed.promise.then(() => note(1)))
+        void run(store, { budgetMs: 5_000 }).then(() => {
+          committed.resolve()
+          response.stream.respond({ ':status': 202 }, { endStream: true })
+        })
+      })
+      await once(server.listen(0, '127.0.0.1'), 'listening')
+      const session = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+      await once(session.request().resume(), 'end')
+      session.close()
+      await storing.promise
+      expect(await database.takeChanges()).toEqual(['note 1'])
+    })
+
+    test('join(() => next()) is also exposed if its route reads at once, and writes after a pause', async () => {
+      using _ = collectWarnings()
+      const status = await request(async (response) => {
+        const joined = Promise.withResolvers<void>()
+        const route = async (): Promise<void> => {
+          await knex('cell')
+          await joined.promise
+          await note(1).catch(ignore)
+          response.writeHead(201).end()
+        }
+        await shop.join(() => void route(), { budgetMs: 2_000 })
+        joined.resolve()
+      })
+      expect([status, await database.takeChanges()]).toEqual([500, []])
+    })
+
+    test('a route may wait for a late query of a callback that has awaited a read', async () => {
+      const status = await request(async (response) => {
+        const committed = Promise.withResolvers<void>()
+        let late: Promise<void> | undefined
+        const read = async (): Promise<void> => {
+          await knex('cell')
+          late = committed.promise.then(() => note(1))
+        }
+        await run(read, { budgetMs: 5_000 })
+        committed.resolve()
+        await late
+        response.writeHead(201).end()
+      })
+      expect([status, await database.takeChanges()]).toEqual([201, ['note 1']])
+    })
+
     test('a route behind join(() => next()) gets 500, and stores nothing', async () => {
       using _ = collectWarnings()
       const errors: unknown[] = []
@@ -149,7 +227,7 @@ describe.each(serverNames.filter((name) => name !== 'mysql' && isAvailable(name)
         const route = async (): Promise<void> => {
           await joined.promise
           for (const write of [() => note(1), () => note(2), () => run(() => note(3))])
-            await write().catch((error) => errors.push(error.message))
+            await write().catch((error: Error) => errors.push(error.message))
           response.writeHead(201).end()
         }
         await shop.join(() => void route(), { budgetMs: 1_000 })
