@@ -16,11 +16,49 @@ function rule(fault: string, code: string, replacement: string, file: keyof type
 export const innerCommitMutants: readonly Mutant[] = [
   rule(
     'an inner commit leaves its deferred triggers to the end of the branch',
-    'if (!this.#shared.isGuest(client)) await this.#state.commitWork(transaction)',
+    'await this.#state.commitWork(transaction, client)',
     '',
     'work',
     'whose trigger the callback has deferred',
   ),
+  rule(
+    'a transaction inside an empty one leaves its deferred triggers to the end of the branch',
+    'await this.#state.commitWork(transaction, client)',
+    'if (!this.#shared.isGuest(client)) await this.#state.commitWork(transaction, client)',
+    'work',
+    'runs each trigger with its own settings if that client has called a function',
+  ),
+  rule(
+    'a read empties the temporary tables of the transaction around it',
+    'if (this.#session.hasUsedTransactionBeside(client)) return',
+    '',
+    'work',
+    'leaves the temporary rows of an open transaction alone',
+  ),
+  rule(
+    'a join overtakes the triggers of a parallel statement',
+    'currentRoutePart() === undefined',
+    "currentRoutePart() !== 'plain'",
+    'work',
+    "the trigger of a route's statement does not get the setting of a parallel join",
+  ),
+  rule(
+    'a mode outlasts the rollback to a savepoint',
+    'this.#state.postponed.noteSavepoint(savepoint)',
+    '',
+    'work',
+    'a trigger runs at the commit although a mode was changed in a savepoint that was rolled back',
+  ),
+  {
+    ...rule(
+      'the background work of a route keeps its local settings',
+      ' || routes.getStore() === operation',
+      '',
+      'hidden',
+      'the local setting of a query ends with it after the route has responded',
+    ),
+    package: 'context',
+  },
   rule(
     'the statement of a route leaves its deferred triggers to the end of the branch',
     'await this.commitWork(statement)',
@@ -135,7 +173,7 @@ export const innerCommitMutants: readonly Mutant[] = [
   ),
   rule(
     'the marker is not queued again after a rollback to a savepoint',
-    'this.#state.postponed.noteRollback()',
+    'this.#state.postponed.noteRollback(savepoint)',
     '',
     'chains',
     'with settings, any chain of triggers runs as on the pool',
@@ -205,7 +243,7 @@ export const innerCommitMutants: readonly Mutant[] = [
   ),
   rule(
     'a join keeps the setting of a transaction inside it',
-    ' && (transaction || !isBesideTransaction))',
+    ' && !isBesideTransaction)',
     ')',
     'hidden',
     'beside which it has read',

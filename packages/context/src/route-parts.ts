@@ -15,6 +15,14 @@ export interface JoinedPart {
 
 const joinedParts: AsyncLocalStorage<JoinedPart> = sharedValue('joined parts of routes', () => new AsyncLocalStorage())
 
+/** The operation whose route has started the running code. Such code can go on after the response. */
+const routes: AsyncLocalStorage<OperationScope | undefined> = sharedValue('routes', () => new AsyncLocalStorage())
+
+/** Starts the route of the running operation, so that its background work can be told from the hook `around`. */
+export function runRoute<T>(start: () => T): T {
+  return routes.run(currentContext().operation, start)
+}
+
 /**
  * Returns the part of a called route to which the running code belongs: a `JoinedPart`, or `'plain'` outside of any.
  * Returns undefined for other code, including the hook `around`.
@@ -42,5 +50,6 @@ export async function runJoined<T>(work: () => Promise<T> | T): Promise<T> {
 
 function currentRoute(): OperationScope | undefined {
   const { kind, operation } = currentContext()
-  return kind === 'operation' && operation.response?.writableEnded === false ? operation : undefined
+  if (kind !== 'operation') return undefined
+  return operation.response?.writableEnded === false || routes.getStore() === operation ? operation : undefined
 }

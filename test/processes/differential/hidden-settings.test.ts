@@ -149,6 +149,27 @@ test("a route's query does not see the local setting of a parallel one", async (
   expect(await route.inTransaction(code)).toEqual([{ seen: nothing }])
 })
 
+test.for([
+  ['an empty', ['begin']],
+  ['a used', ['begin', 'insert into other values (1)']],
+] as const)("the local setting of a route's query does not reach %s transaction around it", async ([, opening]) => {
+  const code = async () => {
+    const client = await pool.connect()
+    for (const text of opening) await client.query(text)
+    await pool.query('table report')
+    const { rows } = await client.query(read)
+    await client.query('commit').finally(() => client.release())
+    return [...rows.map((row) => row.seen), ...(await send([read]))]
+  }
+  expect(await route.inTransaction(code)).toEqual([nothing, nothing])
+})
+
+test('the local setting of a query ends with it after the route has responded', async () => {
+  let background: Promise<unknown> | undefined
+  await route.inTransaction(async () => void (background = send(['select 1', flagged, read])))
+  expect(await background).toEqual([nothing])
+})
+
 test('a deferred trigger runs at the commit of a transaction in which another trigger has made a setting', async () => {
   const run = () => send([...inner(flagged, 'insert into line values (5)'), 'select n as seen from total'])
   expect(await observe(() => route.service.join(run))).toEqual([[5], [{ n: 5 }]])

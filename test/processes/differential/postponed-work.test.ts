@@ -361,6 +361,67 @@ describe('in a route', () => {
   })
 })
 
+describe('beside another client, a route', () => {
+  const line = 'insert into line values (1)'
+  const signedBy = (amount: number): string[] => inner(fee(amount), 'insert into signed values (1)')
+
+  /** Runs the work between two statements of another client. */
+  async function between(first: string, work: () => Promise<unknown>, last: string): Promise<void> {
+    const client = await pool.connect()
+    await client.query(first)
+    await work()
+    await client.query(last).finally(() => client.release())
+  }
+
+  test.for([
+    ['a transaction', 'commit', inner(line)],
+    ['a transaction', 'rollback', inner(line)],
+    ['a statement', 'commit', [line]],
+    ['a statement', 'rollback', [line]],
+  ] as const)('runs the triggers of %s inside an empty transaction with %s', async ([, end, statements]) => {
+    const code = () => between('begin', () => interpret(statements), end).then(() => interpret(['table total']))
+    expect(await observe(() => route.inTransaction(code))).toEqual([[1], [{ n: 1 }]])
+  })
+
+  test('runs each trigger with its own settings if that client has called a function', async () => {
+    const work = () => interpret([...signedBy(1), ...signedBy(2)])
+    await observe(() => route.inTransaction(() => between("select md5('a')", work, 'select 1')))
+    expect((await pool.query('table signature')).rows).toEqual([{ fee: '1' }, { fee: '2' }])
+  })
+
+  test('leaves the temporary rows of an open transaction alone', async () => {
+    const code = async () => {
+      const client = await pool.connect()
+      for (const text of ['begin', 'insert into of_hook values (1)']) await client.query(text)
+      await pool.query('select 1 where abs(1) in (1)')
+      const { rows } = await client.query('table of_hook')
+      await client.query('commit').finally(() => client.release())
+      return rows
+    }
+    expect(await route.inTransaction(code)).toEqual([{ n: 1 }])
+  })
+})
+
+test("the trigger of a route's statement does not get the setting of a parallel join", async () => {
+  const join = () => route.service.join(() => pool.query(fee(7)).then(() => pool.query('insert into other values (1)')))
+  await observe(() => route.inTransaction(() => Promise.all([pool.query('insert into signed values (1)'), join()])))
+  expect((await pool.query('table signature')).rows).toEqual([{ fee: '' }])
+})
+
+test('a trigger runs at the commit although a mode was changed in a savepoint that was rolled back', async () => {
+  const trial = ['savepoint trial', 'set constraints all immediate', 'rollback to trial']
+  const statements = [1, 2].flatMap((amount) => inner(fee(amount), 'insert into signed values (1)', ...trial))
+  await observe(() => inBranch(statements))
+  expect((await pool.query('table signature')).rows).toEqual([{ fee: '1' }, { fee: '2' }])
+})
+
+test('the transactions that a route has left running run their own triggers', async () => {
+  const sign = 'insert into signed values (1)'
+  const code = async () => void interpret(['select 1', ...inner(sign), ...inner(fee(7), sign)])
+  await observe(() => route.inTransaction(code))
+  expect((await pool.query('table signature')).rows).toEqual([{ fee: '' }, { fee: '7' }])
+})
+
 test('rows that were rolled back do not make a trigger wait for the callback', async () => {
   const line = (end: string) => ['begin', fee(1), 'insert into line values (1)', end]
   const statements = [...line('rollback'), 'insert into other values (1)', ...line('commit'), 'table total']

@@ -1,6 +1,6 @@
 import { createServer, type RequestListener, Server } from 'node:http'
 import { Server as SecureServer } from 'node:https'
-import { readRequestHead, requestLength } from '@verdict/context'
+import { readRequestHead, requestLength, runRoute } from '@verdict/context'
 import { kindOf, reasonCodes } from '@verdict/protocol'
 import { emitWarning, warnOnce } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
@@ -132,7 +132,8 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
   const request = { bytes, head, participant, route: `${method} ${path}`, isUndoneAfter }
   const serve = (hasConflict: () => boolean): Promise<Uint8Array> => {
     // The `around` hook has run by now, and may have waited for the application.
-    if (!isStarting(routes.server)) return serveRequest(routes.server, { ...request, hasConflict }, signal)
+    if (!isStarting(routes.server))
+      return runRoute(() => serveRequest(routes.server, { ...request, hasConflict }, signal))
     const message = `The Fastify application of ${participant} is not ready, so its hooks would not run. Await app.ready() or app.listen() before the first request.`
     throw new Refusal(reasonCodes.unreachable, message, true)
   }
