@@ -85,8 +85,8 @@ export const clientKeyMutants: readonly Mutant[] = [
   ),
   replay(
     'an instance is not compared with its copy',
-    'checkCopyOfInstance(value, fields)',
-    '',
+    'return chooseCopyOfInstance(',
+    'return fields ?? chooseCopyOfInstance(',
     'a decimal in @Transform()',
   ),
   replay(
@@ -102,8 +102,20 @@ export const clientKeyMutants: readonly Mutant[] = [
     'void prototype',
     'plain data with @Type()',
   ),
+  replay(
+    'the methods of a subclass count as copied',
+    'prototypes.findIndex((one) => rules.areHidden || rules.has(one))',
+    '0',
+    'the toJSON of a subclass without decorators',
+  ),
+  replay(
+    'the JSON of a subclass is stored although it differs',
+    'if (respondsAlike(instance, json)) ',
+    '',
+    'the toJSON of a subclass without decorators',
+  ),
   replay('a private field counts as copied', ' && !hasPrivateFields(part)', '', 'a private field in a getter'),
-  replay('a method counts as copied', 'hasMethods && !keepsClass(part)', 'false', 'a decimal in toJSON'),
+  replay('a method counts as copied', 'if (losesMethods)', 'if (false)', 'a decimal in toJSON'),
   replay(
     'a copy that is not exact is always refused',
     ' || respondsAlike(instance, copy)',

@@ -340,6 +340,8 @@ test.each<[string, object]>([
   ],
   ['a decimal in toJSON', entity({ total: new Amount() }, { hash: Exclude() }, { toJSON: fixedTotal })],
   ['a private field in a getter', new Wallet()],
+  ['the toJSON of a subclass without decorators', inSubclass(decorated(Exclude()), { toJSON: () => ({}) })],
+  ['the getter of a subclass without decorators', inSubclass(exposedGetter('secret', String), { shown: '***' })],
   ['a member of a relation in a getter', exposedGetter(new Money(), (money) => Object(money).cents)],
   ['a Map with numbers as keys in a getter', exposedGetter(new Map([[1, 5]]), (map) => Object(map).size)],
   [
@@ -352,6 +354,17 @@ test.each<[string, object]>([
   ],
 ])('an instance is refused if its replay would differ: %s', (_, value) => {
   expect(() => encodeStoredValue({ value })).toThrow('uses something that a replay lacks')
+})
+
+/** Moves an instance to a new subclass with these members. */
+function inSubclass(instance: object, members: object): object {
+  const { prototype } = class extends (instance.constructor as new () => object) {}
+  return Object.setPrototypeOf(instance, Object.defineProperties(prototype, Object.getOwnPropertyDescriptors(members)))
+}
+
+test('an instance is stored if no response uses the methods of its subclass', () => {
+  const value = inSubclass(exposedGetter('a', String), { greet: () => 'Hello' })
+  expect(instanceToPlain(replayOf(value))).toEqual({ shown: 'a' })
 })
 
 function fixedTotal(this: { readonly total: Amount }): object {
@@ -396,6 +409,7 @@ test.each<[string, () => unknown]>([
 test.each([
   Temporal.Instant.from('2027-03-01T10:00:00.123456789Z'),
   Temporal.ZonedDateTime.from('2027-10-31T02:30+01:00[Europe/Berlin]'),
+  Temporal.ZonedDateTime.from('1970-01-01T00:00[Africa/Monrovia]'),
   Temporal.PlainDate.from('2027-03-01[u-ca=hebrew]'),
   Temporal.PlainDateTime.from('2027-03-01T10:00'),
   Temporal.PlainTime.from('10:00'),

@@ -37,6 +37,17 @@ export function keepsClass(value: object): boolean {
   return rules.areHidden && (!hasToJson(value) || typeof value.toJSON('') === 'object')
 }
 
+/** The prototypes of an object that its replay lacks. A subclass without rules cannot be found by its name. */
+export function lostPrototypesOf(value: object): readonly object[] {
+  const prototypes = prototypesOf(value)
+  if (!keepsClass(value)) return prototypes
+  const rules = rulesFor(value)
+  return prototypes.slice(
+    0,
+    prototypes.findIndex((one) => rules.areHidden || rules.has(one)),
+  )
+}
+
 /** Returns the stored form of a value of Temporal, or undefined for any other object. */
 export function markTemporal(value: object): object | undefined {
   const temporal = readTemporal(value)

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual, types } from 'node:util'
 import { decodePayload, encodePayload } from '@verdict/protocol'
 import { hasPrivateFields } from '@verdict/protocol/internal'
-import { keepsClass, restoreClasses, rulesFor } from './class-marks.ts'
+import { keepsClass, lostPrototypesOf, restoreClasses, rulesFor } from './class-marks.ts'
 import { describeClass, hasToJson, orElse, prototypesOf } from './classes.ts'
 import { asJson, fitsPayload } from './json.ts'
 import { readTemporal } from './temporal.ts'
@@ -13,12 +13,20 @@ type Respond = (value: unknown) => unknown
 
 const failed = Symbol('failed')
 
-/** @throws if an instance gets its class back, but the code of that class would give another response in a replay */
-export function checkCopyOfInstance(instance: object, copy: object): void {
-  if (!keepsClass(instance) || !runsCode(instance)) return
-  if (partsOf(instance).every(isCopiedExactly) || respondsAlike(instance, copy)) return
+/**
+ * Returns the copy of an instance. If its replay would lack `toJSON`, the result of that method may be stored instead.
+ * @throws if an instance gets its class back, but the code of that class would give another response in a replay
+ */
+export function chooseCopyOfInstance(instance: object, copy: object, copyJson: () => unknown): unknown {
+  if (!keepsClass(instance) || !runsCode(instance)) return copy
+  if (partsOf(instance).every(isCopiedExactly) || respondsAlike(instance, copy)) return copy
+  const losesToJson = lostPrototypesOf(instance).some((prototype) => Object.hasOwn(prototype, 'toJSON'))
+  if (losesToJson && rulesFor(instance).serializers.length > 0) {
+    const json = copyJson()
+    if (respondsAlike(instance, json)) return json
+  }
   throw new Error(
-    `It contains ${describeClass(instance)} whose toJSON, @Transform() or getter uses something that a replay lacks, such as a Decimal or a private field. Return what your response shows, such as instanceToPlain(value) with the options of your route.`,
+    `It contains ${describeClass(instance)} whose toJSON, @Transform() or getter uses something that a replay lacks, such as a Decimal, a private field, or a method of a subclass that has no decorator of its own. Return what your response shows, such as instanceToPlain(value) with the options of your route.`,
   )
 }
 
@@ -48,8 +56,8 @@ function isCopiedExactly(part: object): boolean {
   if (!fitsPayload(part) || !contentsOf(part).every(fitsPayload)) return false
   const isBuiltIn = [Array.isArray, types.isSet, types.isMap, types.isDate, types.isUint8Array].some((is) => is(part))
   if (isBuiltIn || readTemporal(part) !== undefined) return true
-  const hasMethods = prototypesOf(part).some((prototype) => Reflect.ownKeys(prototype).length > 1)
-  if (hasMethods && !keepsClass(part)) return false
+  const losesMethods = lostPrototypesOf(part).some((prototype) => Reflect.ownKeys(prototype).length > 1)
+  if (losesMethods) return false
   return Reflect.ownKeys(part).length === Object.keys(part).length && !hasPrivateFields(part)
 }
 
