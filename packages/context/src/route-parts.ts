@@ -18,7 +18,7 @@ const joinedParts: AsyncLocalStorage<JoinedPart> = sharedValue('joined parts of 
 /** The operation whose route has started the running code. Such code can go on after the response. */
 const routes: AsyncLocalStorage<OperationScope | undefined> = sharedValue('routes', () => new AsyncLocalStorage())
 
-/** Starts the route of the running operation, so that its background work can be told from the hook `around`. */
+/** Starts the route of the running operation, and marks its code, which excludes the hook `around`. */
 export function runRoute<T>(start: () => T): T {
   return routes.run(currentContext().operation, start)
 }
