@@ -23,8 +23,8 @@ const idleMs = 3_000
  */
 async function placeOrders(shop: MixedShop, orders: Version, stock: Version): Promise<number> {
   await using end = new AsyncDisposableStack()
-  const pools = [shop.urlOf('orders'), shop.urlOf(`stock-${stock}`)].map((connectionString) =>
-    end.adopt(new pg.Pool({ connectionString }), (pool) => pool.end()),
+  const pools = [shop.database('orders'), shop.database(`stock-${stock}`)].map(({ url }) =>
+    end.adopt(new pg.Pool({ connectionString: url }), (pool) => pool.end()),
   )
   const times: number[] = []
   while (times.length < ordersPerRound) {

@@ -2,10 +2,9 @@
 import { join } from 'node:path'
 import type { Receipt } from '@verdict/client'
 import { Cluster } from '../../../infra/servers/cluster.ts'
+import { type Database, Fixture, startDatabases } from '../../../infra/servers/fixture.ts'
 import type { StartOptions } from '../../../infra/servers/member.ts'
-import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
-import { Process } from '../../../infra/servers/process.ts'
-import { query } from '../../../infra/servers/query.ts'
+import type { Process } from '../../../infra/servers/process.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
 
 export type Version = 'old' | 'new'
@@ -14,37 +13,28 @@ export const versions: readonly Version[] = ['old', 'new']
 /** Each version of stock has a name and a database of its own, so that an order can choose it. */
 type ServiceName = 'orders' | `stock-${Version}`
 
-export class MixedShop {
-  readonly cluster: Cluster
+export class MixedShop extends Fixture {
   readonly services: Process[] = []
-  readonly #postgres: PostgresServer
-  readonly #end: AsyncDisposableStack
   readonly #releases: Record<Version, Release>
-  readonly #tokens = new Map<ServiceName, string>()
   readonly #ports = new Map<Version, string>()
   #lastId = 0
 
-  /** Makes the databases and the tokens. No server or service runs until it is started. */
+  /** Makes the databases. No server or service runs until it is started. */
   static async create(oldCommit: string, end: AsyncDisposableStack): Promise<MixedShop> {
     const cluster = end.use(await Cluster.create(['a', 'b', 'c']))
-    const shop = new MixedShop(cluster, end.use(await startPostgres()), oldCommit, end)
-    for (const name of ['orders', 'stock-old', 'stock-new'] as const) {
-      await query(shop.#postgres, `create database "${name}"`)
-      await query({ url: shop.urlOf(name) }, 'create table book (id int primary key)')
-      shop.#tokens.set(name, await cluster.addressFor(name))
-    }
-    return shop
+    const schema = 'create table book (id int primary key)'
+    const databases = await startDatabases(end, ['orders', 'stock-old', 'stock-new'], { schema })
+    return new MixedShop(end, cluster, databases, oldCommit)
   }
 
-  private constructor(cluster: Cluster, postgres: PostgresServer, oldCommit: string, end: AsyncDisposableStack) {
-    this.cluster = cluster
-    this.#postgres = postgres
-    this.#end = end
+  private constructor(
+    end: AsyncDisposableStack,
+    cluster: Cluster,
+    databases: Record<ServiceName, Database>,
+    oldCommit: string,
+  ) {
+    super(end, cluster, databases)
     this.#releases = { old: checkOutPreviousRelease(join(cluster.folder, 'old'), oldCommit), new: currentRelease }
-  }
-
-  urlOf(name: ServiceName): string {
-    return this.#postgres.url.replace(/[^/]*$/, name)
   }
 
   /** The options that start a server of this version. */
@@ -55,11 +45,11 @@ export class MixedShop {
 
   async startStock(version: Version): Promise<void> {
     const name = `stock-${version}` as const
-    await this.#start(name, version, 'loopback-stock', [name]).line(/^listening/)
+    await this.#start(name, version, 'loopback-stock', [name])
   }
 
   async startOrders(version: Version): Promise<void> {
-    const line = await this.#start('orders', version, 'loopback-orders', ['stock-old', 'stock-new']).line(/^listening/)
+    const line = await this.#start('orders', version, 'loopback-orders', ['stock-old', 'stock-new'])
     this.#ports.set(version, line.replace('listening on ', ''))
   }
 
@@ -73,12 +63,12 @@ export class MixedShop {
     return { id, receipt: (await response.json()) as Receipt }
   }
 
-  #start(name: ServiceName, version: Version, file: string, args: readonly string[]): Process {
+  /** Returns the line by which the service reports that it listens. */
+  async #start(name: ServiceName, version: Version, file: string, args: readonly string[]): Promise<string> {
     const release = this.#releases[version]
-    const env = { ...release.env, DATABASE_URL: this.urlOf(name), VERDICT_NATS_URL: this.#tokens.get(name) ?? '' }
-    const program = new Process({ command: [...release.program(file), ...args], environment: env }).spawn()
-    this.services.push(program)
-    this.#end.defer(() => program.kill())
-    return program
+    const command = [...release.program(file), ...args]
+    const service = await this.createInstance(name, { command, environment: release.env })
+    this.services.push(service)
+    return await service.spawn().line(/^listening/)
   }
 }

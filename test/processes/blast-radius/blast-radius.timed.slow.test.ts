@@ -44,7 +44,7 @@ describe.skipIf(!canRunServers())('unrelated transactions commit', { timeout: 30
 
   beforeEach(async () => {
     for (const kind of [toStock, ...otherKinds])
-      for (const instance of shop.services[kind.at].instances)
+      for (const instance of shop.instancesOf[kind.at])
         await until(async () => (await shop.place(kind, instance)).outcome === 'committed', patienceMs)
   }, 300_000)
 

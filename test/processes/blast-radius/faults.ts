@@ -27,7 +27,7 @@ interface Held {
 /** Holds the next matching statement of any instance of a service. */
 async function hold(shop: Shop, service: ServiceName, statement: RegExp): Promise<Held> {
   const held = Promise.withResolvers<Held>()
-  const traps = shop.services[service].instances.map((instance) =>
+  const traps = shop.instancesOf[service].map((instance) =>
     instance.proxy.before(statement, () => {
       for (const trap of traps) trap[Symbol.dispose]()
       return new Promise((release) => held.resolve({ instance, release }))
@@ -72,16 +72,16 @@ const ofInstances = (['stock', 'orders'] as const).flatMap((fails) =>
 
 async function crashDatabase(shop: Shop): Promise<void> {
   const { release } = await hold(shop, 'stock', steps.commit)
-  await shop.services.stock.database.kill()
+  await shop.database('stock').server.kill()
   release('cut')
   await sleep(faultMs)
-  await shop.services.stock.database.restart()
+  await shop.database('stock').server.restart()
 }
 
 async function hangDatabase(shop: Shop): Promise<void> {
   const { release } = await hold(shop, 'stock', steps.commit)
   const end = sleep<Fate>(faultMs, 'send')
-  const traps = shop.services.stock.instances.map(({ proxy }) => proxy.before(/./s, () => end))
+  const traps = shop.instancesOf.stock.map(({ proxy }) => proxy.before(/./s, () => end))
   release(await end)
   for (const trap of traps) trap[Symbol.dispose]()
 }

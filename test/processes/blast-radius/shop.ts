@@ -1,10 +1,9 @@
 // Three services with two instances and one PostgreSQL server each, and three coordinators.
 import { join } from 'node:path'
 import { Cluster } from '../../../infra/servers/cluster.ts'
-import { DatabaseProxy } from '../../../infra/servers/database-proxy.ts'
-import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
-import { nodeCommand, Process } from '../../../infra/servers/process.ts'
-import { query } from '../../../infra/servers/query.ts'
+import type { DatabaseProxy } from '../../../infra/servers/database-proxy.ts'
+import { behindProxy, Fixture, startDatabase } from '../../../infra/servers/fixture.ts'
+import { nodeCommand, type Process } from '../../../infra/servers/process.ts'
 
 export const serviceNames = ['orders', 'stock', 'ledger'] as const
 export type ServiceName = (typeof serviceNames)[number]
@@ -35,18 +34,21 @@ const schema = `create table entry (id int); create table later (id int);
   create table customer (id int primary key); insert into customer select generate_series(1, 20000);
   create function enter(int) returns void language sql as 'insert into entry values ($1)'`
 
+/** The outcomes that an instance has not reported yet, by the id of their order. */
+type Waiting = Map<number, PromiseWithResolvers<string>>
+
 /** One process of a service, with its own link to the database. */
 export class Instance {
   readonly process: Process
   readonly proxy: DatabaseProxy
   /** Whether a load balancer would send it requests. */
   isInService = false
-  readonly #waiting = new Map<number, PromiseWithResolvers<string>>()
+  readonly #waiting: Waiting
 
-  constructor(name: ServiceName, proxy: DatabaseProxy, environment: Record<string, string>) {
-    const command = [...nodeCommand(join(import.meta.dirname, 'service.ts')), name]
+  constructor(process: Process, proxy: DatabaseProxy, waiting: Waiting) {
+    this.process = process
     this.proxy = proxy
-    this.process = new Process({ command, environment, ready: /^ready$/, onLine: (line) => this.#read(line) })
+    this.#waiting = waiting
   }
 
   async start(): Promise<void> {
@@ -74,47 +76,32 @@ export class Instance {
     this.process.writeLine(JSON.stringify(order))
     return outcome.promise.finally(() => this.#waiting.delete(order.id))
   }
-
-  #read(line: string): void {
-    const [, id, outcome] = /^order (\d+) (.*)/.exec(line) ?? []
-    if (outcome !== undefined) this.#waiting.get(Number(id))?.resolve(outcome)
-  }
 }
 
-interface Service {
-  readonly database: PostgresServer
-  readonly instances: readonly Instance[]
-}
-
-export class Shop {
-  readonly cluster: Cluster
-  readonly services: Readonly<Record<ServiceName, Service>>
+export class Shop extends Fixture {
+  readonly instancesOf: Readonly<Record<ServiceName, Instance[]>> = { orders: [], stock: [], ledger: [] }
   readonly #ended: EndedOrder[] = []
   #lastId = 0
-
-  private constructor(cluster: Cluster, services: Shop['services']) {
-    this.cluster = cluster
-    this.services = services
-  }
 
   /** Everything runs until `end` is disposed. */
   static async start(end: AsyncDisposableStack): Promise<Shop> {
     const cluster = end.use(await Cluster.create())
     await cluster.start()
-    const start = (name: ServiceName): Promise<Service> => startInstances(name, cluster, end)
-    const [orders, stock, ledger] = await Promise.all([start('orders'), start('stock'), start('ledger')])
-    return new Shop(cluster, { orders, stock, ledger })
+    const databases = serviceNames.map(async (name) => [name, await startDatabase(end, { schema })] as const)
+    const shop = new Shop(end, cluster, Object.fromEntries(await Promise.all(databases)))
+    await Promise.all(serviceNames.map((name) => shop.#startInstance(name).then(() => shop.#startInstance(name))))
+    return shop
   }
 
   get instances(): readonly Instance[] {
-    return serviceNames.flatMap((name) => this.services[name].instances)
+    return Object.values(this.instancesOf).flat()
   }
 
   /** Sends an order to the given instance, or to any that is in service. */
   async place(kind: OrderKind, wanted?: Instance): Promise<EndedOrder> {
     this.#lastId += 1
     const order = { ...kind, id: this.#lastId }
-    const instances = this.services[kind.at].instances.filter(({ isInService }) => isInService)
+    const instances = this.instancesOf[kind.at].filter(({ isInService }) => isInService)
     const instance = wanted ?? instances[Math.floor(Math.random() * instances.length)]
     const ended = { ...order, outcome: (await instance?.place(order)) ?? 'aborted without an instance' }
     this.#ended.push(ended)
@@ -126,7 +113,7 @@ export class Shop {
     const read = async (name: ServiceName) => {
       const text = `select array(select id from entry) as entry, array(select id from later) as later,
         array(select gid from pg_prepared_xacts) as prepared`
-      const [row] = await query(this.services[name].database, text)
+      const [row] = await this.database(name).query(text)
       return row as { entry: number[]; later: number[]; prepared: string[] }
     }
     const rows = { orders: await read('orders'), stock: await read('stock'), ledger: await read('ledger') }
@@ -138,18 +125,18 @@ export class Shop {
     }
     return [...serviceNames.flatMap((name) => rows[name].prepared), ...this.#ended.filter(isWrong)]
   }
-}
 
-async function startInstances(name: ServiceName, cluster: Cluster, end: AsyncDisposableStack): Promise<Service> {
-  const database = end.use(await startPostgres())
-  await query(database, schema)
-  const VERDICT_NATS_URL = await cluster.addressFor(name)
-  const start = async (): Promise<Instance> => {
-    const proxy = end.use(new DatabaseProxy())
-    const instance = new Instance(name, proxy, { VERDICT_NATS_URL, DATABASE_URL: await proxy.listen(database.url) })
-    end.use(instance.process)
+  async #startInstance(name: ServiceName): Promise<void> {
+    const { url, proxy } = await behindProxy(this.end, this.database(name))
+    const waiting: Waiting = new Map()
+    const onLine = (line: string): void => {
+      const [, id, outcome] = /^order (\d+) (.*)/.exec(line) ?? []
+      if (outcome !== undefined) waiting.get(Number(id))?.resolve(outcome)
+    }
+    const command = [...nodeCommand(join(import.meta.dirname, 'service.ts')), name]
+    const options = { command, environment: { DATABASE_URL: url }, ready: /^ready$/, onLine }
+    const instance = new Instance(await this.createInstance(name, options), proxy, waiting)
+    this.instancesOf[name].push(instance)
     await instance.start()
-    return instance
   }
-  return { database, instances: [await start(), await start()] }
 }

@@ -11,8 +11,7 @@ import { type PostgresSession, postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
-import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
-import { query } from '../../../infra/servers/query.ts'
+import { type Database, startDatabases } from '../../../infra/servers/fixture.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 // Each bank has a separate database, and no session of one bank waits for a session of another. So the server sees no
@@ -39,7 +38,7 @@ interface Adding {
   add(input: object): Promise<void>
 }
 
-function bank(name: Name, resource: Resource<PostgresSession> = postgres({ connectionString: urlOf(name) })) {
+function bank(name: Name, resource: Resource<PostgresSession> = postgres({ connectionString: databases[name].url })) {
   return defineParticipant({
     name,
     resource,
@@ -74,7 +73,7 @@ function withoutLockWaits(resource: Resource<PostgresSession>): Resource<Postgre
   })
 }
 
-let server: PostgresServer
+let databases: Record<Name, Database>
 let verdict: Verdict
 let otherGroup: Verdict
 let serve: (definition: Pick<Bank, 'serve'>) => Promise<AsyncDisposable>
@@ -82,29 +81,20 @@ const stack = new AsyncDisposableStack()
 const failures: ParticipantEvent[] = []
 const onEvent = (event: ParticipantEvent): void => void (event.kind === 'failed' && failures.push(event))
 
-function urlOf(name: Name): string {
-  return server.url.replace(/postgres$/, name)
-}
-
 async function cents(...of: readonly Name[]): Promise<readonly (number | undefined)[]> {
-  const read = (name: Name) => query<{ cents: number }>({ url: urlOf(name) }, 'select cents from account')
+  const read = (name: Name) => databases[name].query<{ cents: number }>('select cents from account')
   return (await Promise.all(of.map(read))).map(([row]) => row?.cents)
 }
 
 beforeAll(async () => {
-  server = await startPostgres()
-  stack.defer(() => server.stop())
-  for (const name of names) {
-    await query(server, `create database "${name}"`)
-    await query({ url: urlOf(name) }, 'create table account as select 0 as cents')
-  }
+  databases = await startDatabases(stack, names, { schema: 'create table account as select 0 as cents' })
   const { world } = stack.use(await startInProcess())
   const other = await startMemoryReplica(world, { manifest: makeManifest('other', ['n1'], world.random) })
   stack.defer(() => other.stop())
   serve = (definition) => definition.serve({ world, settings, onEvent })
   for (const name of ['north', 'south', 'east'] as const) stack.use(await serve(bank(name)))
   for (const name of ['slow-north', 'slow-south'] as const)
-    stack.use(await bank(name, withoutLockWaits(postgres({ connectionString: urlOf(name) }))).serve({ world }))
+    stack.use(await bank(name, withoutLockWaits(postgres({ connectionString: databases[name].url }))).serve({ world }))
   verdict = stack.use(await connect({ world, owner: 'deadlock' }))
   otherGroup = stack.use(await connect({ world, owner: 'deadlock', group: 'other' }))
 })
@@ -247,7 +237,7 @@ test('a deadlock between call chains aborts one of them as a deadlock', async ()
 test.each(['a query through its pool', 'tx.local'])(
   "the caller's own branch is a victim like any other, and is retried: %s",
   async (way) => {
-    const pool = new pg.Pool({ connectionString: urlOf('own') })
+    const pool = new pg.Pool({ connectionString: databases.own.url })
     const own = bank('own', postgres(pool))
     await using cleanup = new AsyncDisposableStack()
     cleanup.defer(() => pool.end())
@@ -284,7 +274,7 @@ test.each(['a query through its pool', 'tx.local'])(
 test('a deadlock is found if the holder is a branch of another instance', async () => {
   vi.resetModules() // this copy of the package knows as little of the other one's sessions as another process
   const copy = await import('@verdict/postgres')
-  const [here, there] = [bank('twin'), bank('twin', copy.postgres({ connectionString: urlOf('twin') }))]
+  const [here, there] = [bank('twin'), bank('twin', copy.postgres({ connectionString: databases.twin.url }))]
   await using _here = await serve(here)
   await using _there = await serve(there)
   const at = (twin: Bank) => (tx: Transaction) => tx.local(twin, ({ sql }) => sql.query(addOne))
@@ -321,7 +311,7 @@ test('a deadlock inside one database is left to it, so an operation can catch it
 })
 
 test('transactions that wait in a queue behind a slow holder are not aborted', async () => {
-  const resource = postgres({ connectionString: urlOf('own') })
+  const resource = postgres({ connectionString: databases.own.url })
   let reports = 0
   const read = async (source: LockWaitSource, minRunningMs: number) => {
     const waits = await source.read(minRunningMs)

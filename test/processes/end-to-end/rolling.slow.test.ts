@@ -11,7 +11,8 @@ beforeEach(({ skip }) => {
 })
 
 test('a rolling restart of everything under load fails no transaction', async () => {
-  await using system = await System.start()
+  await using end = new AsyncDisposableStack()
+  const system = await System.start(end)
   await using verdict = await connect({ servers: system.nats.url, owner: 'teller' })
   const transfers = new Transfers(verdict)
   /** Waits until transfers of every kind have committed since the last restart. */

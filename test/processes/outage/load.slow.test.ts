@@ -1,7 +1,7 @@
 import { describe, test } from 'vitest'
 import { canRunServers } from '../../../infra/servers/cluster.ts'
+import { isInstalled } from '../../../infra/servers/fixture.ts'
 import { runOutageUnderLoad } from './outage-under-load.ts'
-import { isInstalled } from './shop.ts'
 
 const commits = 25
 

@@ -1,9 +1,11 @@
 // An outage of the servers in the middle of a load, beside a branch in doubt, and the audit that follows it.
+
 import { afterCommit, isTransactionAborted, type RunningService } from 'verdict'
 import { expect } from 'vitest'
+import type { DatabaseKind } from '../../../infra/servers/fixture.ts'
 import type { Member } from '../../../infra/servers/member.ts'
 import { until } from '../../../infra/servers/until.ts'
-import { type Kind, type Services, Shop } from './shop.ts'
+import { type Services, Shop } from './shop.ts'
 
 const localWork = ['plain', 'serializable', 'key', 'afterCommit', 'deferred'] as const
 type Work = (typeof localWork)[number] | 'remote'
@@ -155,7 +157,11 @@ async function audit(shop: Shop, load: Load): Promise<void> {
 }
 
 /** @param commits how often each kind of local work commits before, during and after the outage */
-export async function runOutageUnderLoad(kind: Kind, servers: readonly string[], commits: number): Promise<void> {
+export async function runOutageUnderLoad(
+  kind: DatabaseKind,
+  servers: readonly string[],
+  commits: number,
+): Promise<void> {
   await using end = new AsyncDisposableStack()
   const shop = await Shop.start(end, kind, servers)
   const verdict = await shop.startOrders()

@@ -2,14 +2,10 @@
 import { type Contract, type RunningService, type ServiceOptions, startService, type Transaction } from 'verdict'
 import { expect } from 'vitest'
 import { Cluster } from '../../../infra/servers/cluster.ts'
-import { DatabaseProxy } from '../../../infra/servers/database-proxy.ts'
-import { mariaDbPrograms, mysqlPrograms } from '../../../infra/servers/mysql.ts'
-import { startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
+import type { DatabaseProxy } from '../../../infra/servers/database-proxy.ts'
+import { behindProxy, type DatabaseKind, startDatabase } from '../../../infra/servers/fixture.ts'
 import { patienceMs, until } from '../../../infra/servers/until.ts'
 import { type Database, openDatabase } from '../races/database.ts'
-
-export type Kind = 'PostgreSQL' | 'MySQL' | 'MariaDB'
 
 type Recorder = Contract<{ record(id: number): void }>
 export type Services = { orders: Recorder; stock: Recorder }
@@ -25,7 +21,7 @@ const schema = [
   // These have no unique key, so that they show whatever takes effect twice.
   'create table entry (id int, account int)',
   'create table record (id int)',
-]
+].join(';')
 
 /** A service's database, through the service's pool and through one that Verdict does not know. */
 interface Store {
@@ -33,29 +29,28 @@ interface Store {
   readonly own: Database
   readonly outside: Database
   readonly proxy: DatabaseProxy
+  prepared(): Promise<string[]>
 }
 
 export class Shop {
   readonly cluster: Cluster
   readonly orders: Store
   readonly stock: Store
-  readonly #kind: Kind
   readonly #end: AsyncDisposableStack
   #lastId = 0
 
-  private constructor(end: AsyncDisposableStack, kind: Kind, cluster: Cluster, orders: Store, stock: Store) {
+  private constructor(end: AsyncDisposableStack, cluster: Cluster, orders: Store, stock: Store) {
     this.#end = end
-    this.#kind = kind
     this.cluster = cluster
     this.orders = orders
     this.stock = stock
   }
 
   /** Starts the servers, the databases and `stock`. They run until `end` is disposed. */
-  static async start(end: AsyncDisposableStack, kind: Kind, servers: readonly string[] = ['a']): Promise<Shop> {
+  static async start(end: AsyncDisposableStack, kind: DatabaseKind, servers: readonly string[] = ['a']): Promise<Shop> {
     const cluster = end.use(await Cluster.create(servers))
     const [orders, stock] = await Promise.all([startStore(end, kind), startStore(end, kind), cluster.start()])
-    const shop = new Shop(end, kind, cluster, orders, stock)
+    const shop = new Shop(end, cluster, orders, stock)
     await shop.#serve('stock', {})
     return shop
   }
@@ -98,10 +93,7 @@ export class Shop {
 
   /** The names of the prepared branches, without the anchors of serializable transactions. */
   async prepared(service: keyof Services): Promise<string[]> {
-    const text = this.#kind === 'PostgreSQL' ? 'select gid as data from pg_prepared_xacts' : 'xa recover'
-    return (await this[service].outside.query(text))
-      .map(({ data }) => String(data))
-      .filter((name) => !name.includes('anchor'))
+    return (await this[service].prepared()).filter((name) => !name.includes('anchor'))
   }
 
   /** Expects that the total of each account is the number of its entries. */
@@ -120,26 +112,12 @@ export class Shop {
   }
 }
 
-/** Whether this machine has the database server. */
-export function isInstalled(kind: Kind): boolean {
-  return kind === 'PostgreSQL' || (kind === 'MySQL' ? mysqlPrograms() : mariaDbPrograms()) !== undefined
-}
-
-async function startStore(end: AsyncDisposableStack, kind: Kind): Promise<Store> {
-  const url = await startDatabase(end, kind)
-  const outside = end.use(openDatabase(url))
-  for (const text of schema) await outside.query(text)
-  const proxy = end.use(new DatabaseProxy())
-  return { url, outside, proxy, own: end.use(openDatabase(await proxy.listen(url))) }
-}
-
-async function startDatabase(end: AsyncDisposableStack, kind: Kind): Promise<string> {
+async function startStore(end: AsyncDisposableStack, kind: DatabaseKind): Promise<Store> {
   // A serializable scan of a small table would also read the row that is in doubt. The cost that forbids
   // such scans would make the server compile other queries, which takes seconds.
-  const withIndexes = { enable_seqscan: 'off', jit: 'off' }
-  if (kind === 'PostgreSQL') return end.use(await startPostgres({ settings: withIndexes })).url
-  const programs = kind === 'MySQL' ? mysqlPrograms() : mariaDbPrograms()
-  if (programs === undefined) throw new Error(`${kind} is not installed: see infra/servers/README.md.`)
-  const settings = [...programs.settings, '--transaction-isolation=READ-COMMITTED']
-  return end.adopt(await startMysqlDatabase({ ...programs, settings }, 'shop'), (server) => server.stop()).url
+  const settings = { enable_seqscan: 'off', jit: 'off' }
+  const database = await startDatabase(end, { kind, schema, settings, isReadCommitted: true })
+  const outside = end.use(openDatabase(database.url))
+  const { url, proxy } = await behindProxy(end, database)
+  return { ...database, outside, proxy, own: end.use(openDatabase(url)) }
 }

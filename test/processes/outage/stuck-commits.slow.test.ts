@@ -1,5 +1,6 @@
 // A commit that stays stuck stops the transactions of its service (rule R38). So each cause must end by itself, or the
 // error and `verdict status` must lead to one command. test/simulation/attacks/visibility.test.ts has further causes.
+
 import { mysql } from '@verdict/mysql'
 import type { Resource } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
@@ -7,16 +8,17 @@ import { makeId, makeIncarnation, parseId, participantName, type TransactionId, 
 import type { RunningService } from 'verdict'
 import { describe, expect, test } from 'vitest'
 import { canRunServers } from '../../../infra/servers/cluster.ts'
+import { type DatabaseKind, isInstalled } from '../../../infra/servers/fixture.ts'
 import { until } from '../../../infra/servers/until.ts'
 import { verdict as command } from '../../../infra/servers/verdict.ts'
 import { makeNote } from '../../../packages/participant/test/make-note.ts'
 import { makeTestIncarnation } from '../../../packages/testing/src/test-groups.ts'
-import { isInstalled, type Kind, type Services, Shop } from './shop.ts'
+import { type Services, Shop } from './shop.ts'
 
 const secondPhase = /commit prepared|xa commit '[^']*'(?! one phase)/i
 const signature = ['--by', 'alice', '--because', 'a test', '--yes']
 
-async function start(end: AsyncDisposableStack, kind: Kind = 'PostgreSQL') {
+async function start(end: AsyncDisposableStack, kind: DatabaseKind = 'PostgreSQL') {
   const shop = await Shop.start(end, kind)
   const verdict = await shop.startOrders()
   const servers = await shop.cluster.addressFor('alice', '--role', 'operator')
@@ -39,7 +41,7 @@ function countEntries(shop: Shop, verdict: RunningService<Services>): Promise<nu
     )
 }
 
-async function leavePrepared(kind: Kind, url: string, id: TransactionId): Promise<void> {
+async function leavePrepared(kind: DatabaseKind, url: string, id: TransactionId): Promise<void> {
   const resource: Resource<{ readonly sql: { query(text: string): Promise<unknown> } }> =
     kind === 'PostgreSQL' ? postgres({ connectionString: url }) : mysql({ uri: url })
   await resource.start({ participant: participantName('orders') })

@@ -109,7 +109,7 @@ const running = testRecipes(
   {
     databases: {
       checking: { schema: `${schema}; create table items (sku text, free int)` },
-      savings: { kind: 'mariadb', schema },
+      savings: { kind: 'MariaDB', schema },
     },
     services: { checking: { code: checking }, savings: { code: savings }, bank: { code: bank } },
   },

@@ -79,7 +79,7 @@ test('after a crash, the shop finishes its prepared branch without a request', a
     return 'cut'
   })
   await Promise.allSettled([system.post('shop', '/route', { sku: 'mug' }), killed.promise])
-  expect(await database.hasPreparedBranches()).toBe(true)
+  expect(await database.prepared()).not.toEqual([])
   await system.service('shop').start()
   await expect.poll(() => database.query("select from orders where sku = 'mug'")).toHaveLength(1)
 })

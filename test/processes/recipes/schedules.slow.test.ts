@@ -1,6 +1,6 @@
 // A schedule has no request, so these tests bring their own faults. A run becomes due through simulated downtime.
 import { expect, test } from 'vitest'
-import type { Row } from './harness/database.ts'
+import type { Row } from '../../../infra/servers/fixture.ts'
 import { advice, block } from './harness/manual.ts'
 import { testRecipes } from './harness/recipes.ts'
 import { awaitCalls, createPool, serveHandlers } from './outbox/programs.ts'

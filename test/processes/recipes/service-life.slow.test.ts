@@ -55,7 +55,7 @@ const getSystem = testRecipes(
     databases: {
       orders: { schema: file('examples/quickstart/orders.sql') },
       stock: {
-        kind: 'mariadb',
+        kind: 'MariaDB',
         schema: `set global transaction isolation level read committed;
           create table items (sku varchar(20) primary key, free integer); insert into items values ('mug', 100)`,
       },

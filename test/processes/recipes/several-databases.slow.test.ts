@@ -40,7 +40,7 @@ const running = testRecipes(
   {
     databases: {
       shop: { schema: file('examples/several-databases/shop.sql') },
-      billing: { kind: 'mariadb', schema: 'do 0' },
+      billing: { kind: 'MariaDB', schema: 'do 0' },
     },
     files: { 'databases.ts': file('examples/several-databases/databases.ts') },
     services: { billing: { code: billing }, shop: { code: shop } },

@@ -7,7 +7,7 @@ import { postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import express, { type Express } from 'express'
 import pg from 'pg'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { startDatabases } from '../../../infra/servers/fixture.ts'
 
 /** A service with its own database, and an application to which tests add routes. */
 export interface Service {
@@ -31,14 +31,11 @@ export interface Shop extends AsyncDisposable {
 
 export async function startShop(): Promise<Shop> {
   await using running = new AsyncDisposableStack()
-  const server = running.adopt(await startPostgres(), (started) => started.stop())
-  const root = running.adopt(new pg.Pool({ connectionString: server.url }), (pool) => pool.end())
+  const schema = 'create table entries (customer int); create table shelf as select 1 as id'
+  const databases = await startDatabases(running, ['orders', 'stock', 'ledger'], { schema })
   running.use(await startInProcess({ participants: {} }))
-  const start = async (name: string): Promise<Service> => {
-    await root.query(`create database ${name}`)
-    const pool = new pg.Pool({ connectionString: new URL(`/${name}`, server.url).href })
-    running.defer(() => pool.end())
-    await pool.query('create table entries (customer int); create table shelf as select 1 as id')
+  const start = async (name: keyof typeof databases): Promise<Service> => {
+    const pool = running.adopt(new pg.Pool({ connectionString: databases[name].url }), (opened) => opened.end())
     const app = express().use(express.json({ strict: false }))
     const resource = postgres(pool)
     running.use(

@@ -9,8 +9,7 @@ import { createPool } from 'mysql2/promise'
 import pLimit from 'p-limit-3'
 import pg from 'pg'
 import { afterAll, describe, expect, test } from 'vitest'
-import { mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { isInstalled, startDatabase } from '../../../infra/servers/fixture.ts'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 
 type Query = (text: string) => Promise<unknown>
@@ -21,18 +20,16 @@ const running = new AsyncDisposableStack()
 afterAll(() => running.disposeAsync())
 running.use(await startInProcess({ participants: {} }))
 
-const { url } = running.use(await startPostgres())
+const { url } = await startDatabase(running)
 const openPg: Open = () => {
   const pool = new pg.Pool({ connectionString: url })
   return [pool, () => postgres(pool)]
 }
 const drivers = new Map([['pg', openPg]])
-const programs = mariaDbPrograms()
-if (programs) {
-  const server = running.adopt(await startMysql(programs), (started) => started.stop())
-  await running.adopt(createPool(server.url), (admin) => admin.end()).query('create database shop')
+if (isInstalled('MariaDB')) {
+  const mariaDb = await startDatabase(running, { kind: 'MariaDB' })
   drivers.set('mysql2', () => {
-    const pool = createPool(new URL('/shop', server.url).href)
+    const pool = createPool(mariaDb.url)
     return [pool, () => mysql(pool, { allowRepeatableRead: true })]
   })
 }

@@ -5,9 +5,8 @@ import type { Transaction } from '@verdict/client'
 import { startInProcess } from '@verdict/testing'
 import { inTransaction, outside, type RunningService, startService } from 'verdict'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type MysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
-import { query } from '../../../infra/servers/query.ts'
+import { startDatabase, startDatabases } from '../../../infra/servers/fixture.ts'
+import type { MysqlPrograms } from '../../../infra/servers/mysql.ts'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { type Database, openDatabase } from '../races/database.ts'
 import type { InBranch } from './drivers.ts'
@@ -99,20 +98,12 @@ export function useShop(mysql?: MysqlPrograms): TestPrograms {
 }
 
 async function startServers(end: AsyncDisposableStack, mysql: MysqlPrograms | undefined): Promise<Servers> {
-  const postgres = end.use(await startPostgres())
-  await query(postgres, 'create database stock')
-  const server = mysql === undefined ? postgres : end.use(await startShopMysql(mysql))
-  await using root = openDatabase(server.url)
-  await root.query('create database shop')
-  const url = new URL('/shop', server.url).href
+  const { stock, shop } = await startDatabases(end, ['stock', 'shop'])
+  const { url } = mysql === undefined ? shop : await startDatabase(end, { kind: mysql.kind, isReadCommitted: true })
   const admin = end.use(openDatabase(url))
   await runAll(admin, tables)
   end.use(await startInProcess())
-  return { url, admin, stock: await Stock.start(end, new URL('/stock', postgres.url).href, serviceNames) }
-}
-
-function startShopMysql(programs: MysqlPrograms): ReturnType<typeof startMysql> {
-  return startMysql({ ...programs, settings: [...programs.settings, '--transaction-isolation=READ-COMMITTED'] })
+  return { url, admin, stock: await Stock.start(end, stock.url, serviceNames) }
 }
 
 async function runAll(database: Database, statements: readonly string[] = []): Promise<void> {

@@ -1,11 +1,10 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { startDatabases } from '../../../infra/servers/fixture.ts'
 import { startBroker, whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { freePort } from '../../../infra/servers/port.ts'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { cleanEnvironment, ended, Guard, startOptions } from '../../../infra/servers/process.ts'
-import { query } from '../../../infra/servers/query.ts'
 import { Address } from '../changing/address.ts'
 import { createReplica } from './group.ts'
 
@@ -93,17 +92,13 @@ async function order({ url }: Instance): Promise<string> {
 /** Starts NATS, a replica, PostgreSQL, `orders` and the release `old` of `stock`. */
 async function deploy(framework: Framework, stack: AsyncDisposableStack) {
   const nats = stack.use(await startBroker(whyNoNatsServer() === undefined ? 'nats-server' : 'own'))
-  const [postgres, replica] = await Promise.all([startPostgres(), createReplica(nats.url, stack)])
-  stack.use(postgres)
-  const at = (name: string, { port }: { readonly port: number } = postgres) => ({
-    url: `postgres://postgres@127.0.0.1:${port}/${name}`,
-  })
-  for (const name of ['orders', 'stock']) {
-    await query(postgres, `create database ${name}`)
-    await query(at(name), 'create table entry (release text)')
-  }
-  const start = async (name: string, variables: Readonly<Record<string, string>>): Promise<Instance> => {
-    const common = { NAME: name, VERDICT_NATS_URL: nats.url, DATABASE_URL: at(name).url }
+  const [databases, replica] = await Promise.all([
+    startDatabases(stack, ['orders', 'stock'], { schema: 'create table entry (release text)' }),
+    createReplica(nats.url, stack),
+  ])
+  type Name = keyof typeof databases
+  const start = async (name: Name, variables: Readonly<Record<string, string>>): Promise<Instance> => {
+    const common = { NAME: name, VERDICT_NATS_URL: nats.url, DATABASE_URL: databases[name].url }
     const instance = new Instance(await freePort(), { ...common, ...variables })
     stack.defer(() => instance.end('SIGKILL'))
     return instance
@@ -115,11 +110,11 @@ async function deploy(framework: Framework, stack: AsyncDisposableStack) {
   const orders = await startOrders()
   await Promise.all([replica.start(), old.listen(), orders.listen()])
   await eventually(() => order(orders)).toBe('committed')
-  const entries = async (name: string): Promise<string[]> =>
-    (await query<{ release: string }>(at(name), 'select release from entry')).map(({ release }) => release)
+  const entries = async (name: Name): Promise<string[]> =>
+    (await databases[name].query<{ release: string }>('select release from entry')).map(({ release }) => release)
   const expectBalance = () =>
     eventually(async () => (await entries('orders')).length - (await entries('stock')).length).toBe(0)
-  return { nats, replica, postgres, at, old, orders, startStock, startOrders, entries, expectBalance }
+  return { nats, replica, databases, old, orders, startStock, startOrders, entries, expectBalance }
 }
 
 /**
@@ -127,10 +122,11 @@ async function deploy(framework: Framework, stack: AsyncDisposableStack) {
  */
 export async function checkReleases(framework: Framework): Promise<void> {
   await using stack = new AsyncDisposableStack()
-  const { postgres, at, old, orders, startStock, entries, expectBalance } = await deploy(framework, stack)
-  const address = stack.use(await Address.of(postgres))
+  const { databases, old, orders, startStock, entries, expectBalance } = await deploy(framework, stack)
+  const address = stack.use(await Address.of(databases.stock.server))
+  const { href } = Object.assign(new URL(databases.stock.url), { port: address.port })
   const next = await startStock('next')
-  const preview = await startStock('preview', { PAUSED: 'true', DATABASE_URL: at('stock', address).url })
+  const preview = await startStock('preview', { PAUSED: 'true', DATABASE_URL: href })
   await next.reaches('starting')
   {
     await using load = new Load(orders)

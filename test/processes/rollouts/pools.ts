@@ -1,7 +1,6 @@
 import { createPool } from 'mysql2/promise'
 import pg from 'pg'
-import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { type DatabaseKind, isInstalled, startDatabase } from '../../../infra/servers/fixture.ts'
 
 interface Pool {
   query(text: string): Promise<unknown>
@@ -9,19 +8,11 @@ interface Pool {
 }
 
 /** Starts a server, and returns a function that opens a pool. Undefined if the server is not available. */
-export async function startDatabase(kind: string, stack: AsyncDisposableStack): Promise<(() => Pool) | undefined> {
-  const own = (pool: Pool): Pool => stack.adopt(pool, () => pool.end())
-  if (kind === 'PostgreSQL') {
-    const { url } = stack.adopt(await startPostgres(), (server) => server.stop())
-    return () => own(new pg.Pool({ connectionString: url }))
-  }
-  const programs = kind === 'MySQL' ? mysqlPrograms() : mariaDbPrograms()
-  if (programs === undefined) return undefined
-  const { url } = stack.adopt(await startMysql(programs), (server) => server.stop())
-  const admin = own(createPool(url))
-  await admin.query('create database shop')
-  await admin.query('set global transaction isolation level read committed')
-  return () => own(createPool(new URL('/shop', url).href))
+export async function startPools(kind: DatabaseKind, stack: AsyncDisposableStack): Promise<(() => Pool) | undefined> {
+  if (!isInstalled(kind)) return undefined
+  const { url } = await startDatabase(stack, { kind, isReadCommitted: true })
+  const open = (): Pool => (kind === 'PostgreSQL' ? new pg.Pool({ connectionString: url }) : createPool(url))
+  return () => stack.adopt(open(), (pool) => pool.end())
 }
 
-export const kinds = ['PostgreSQL', 'MySQL', 'MariaDB']
+export const kinds: readonly DatabaseKind[] = ['PostgreSQL', 'MySQL', 'MariaDB']

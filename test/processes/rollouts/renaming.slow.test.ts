@@ -3,11 +3,11 @@ import { expect, test } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { createReplica } from './group.ts'
-import { kinds, startDatabase } from './pools.ts'
+import { kinds, startPools } from './pools.ts'
 
 test.for(kinds)('the calls of a renamed service are reported on %s', { timeout: 120_000 }, async (kind, { skip }) => {
   await using stack = new AsyncDisposableStack()
-  const openPool = (await startDatabase(kind, stack)) ?? skip(`${kind} is not available.`)
+  const openPool = (await startPools(kind, stack)) ?? skip(`${kind} is not available.`)
   const { url: servers } = stack.use(await startNats())
   await (await createReplica(servers, stack)).start()
   const remindedBy: string[] = []
@@ -48,7 +48,7 @@ test.for(kinds)(
   { timeout: 120_000 },
   async (kind, { skip }) => {
     await using stack = new AsyncDisposableStack()
-    const openPool = (await startDatabase(kind, stack)) ?? skip(`${kind} is not available.`)
+    const openPool = (await startPools(kind, stack)) ?? skip(`${kind} is not available.`)
     const { url: servers } = stack.use(await startNats())
     await (await createReplica(servers, stack)).start()
     const start = async (options: { name: string; formerName?: string }) =>

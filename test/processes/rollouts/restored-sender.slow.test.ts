@@ -3,13 +3,13 @@ import { startService } from 'verdict'
 import { expect, test } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { createReplica } from './group.ts'
-import { kinds, startDatabase } from './pools.ts'
+import { kinds, startPools } from './pools.ts'
 
 const patience = { timeout: 45_000 }
 
 test.for(kinds)('R31: a restored sender does not repeat a call on %s', { timeout: 120_000 }, async (kind, { skip }) => {
   await using stack = new AsyncDisposableStack()
-  const openPool = (await startDatabase(kind, stack)) ?? skip(`${kind} is not available.`)
+  const openPool = (await startPools(kind, stack)) ?? skip(`${kind} is not available.`)
   const { url: servers } = stack.use(await startNats())
   await (await createReplica(servers, stack)).start()
   const refunded: string[] = []

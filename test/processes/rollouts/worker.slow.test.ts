@@ -1,6 +1,5 @@
-import { createConnection } from 'mysql2/promise'
 import { expect, test } from 'vitest'
-import { mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import { isInstalled, startDatabase } from '../../../infra/servers/fixture.ts'
 import { startServers, terminateWorker } from './workers.ts'
 
 const options = { timeout: 150_000 }
@@ -14,12 +13,10 @@ test('the log names signals: [] before Verdict ends a worker whose job takes too
 
 test('connections to MariaDB do not delay the exit of a worker that has finished', options, async ({ skip }) => {
   await using stack = new AsyncDisposableStack()
-  const { url } = stack.use(await startMysql(mariaDbPrograms() ?? skip('MariaDB is not available')))
-  const admin = stack.adopt(await createConnection(url), (connection) => connection.end())
-  await admin.query('set global transaction isolation level read committed')
-  await admin.query('create database billing')
-  await admin.query('create table billing.entry (id int)')
-  const { log } = await terminateWorker({ ...(await startServers(stack)), BILLING_URL: `${url}/billing` }, 'returns')
+  skip(!isInstalled('MariaDB'), 'MariaDB is not available')
+  const schema = 'create table entry (id int)'
+  const billing = await startDatabase(stack, { kind: 'MariaDB', schema, isReadCommitted: true })
+  const { log } = await terminateWorker({ ...(await startServers(stack)), BILLING_URL: billing.url }, 'returns')
   expect(log).not.toContain('signals: []')
-  expect((await admin.query('select id from billing.entry'))[0]).toEqual([{ id: 1 }])
+  expect(await billing.query('select id from entry')).toEqual([{ id: 1 }])
 })

@@ -1,10 +1,9 @@
 import { fork } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
+import { startDatabases } from '../../../infra/servers/fixture.ts'
 import { startNats } from '../../../infra/servers/nats.ts'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { cleanEnvironment, ended, Guard, startOptions } from '../../../infra/servers/process.ts'
-import { query } from '../../../infra/servers/query.ts'
 import { createReplica } from './group.ts'
 
 type Variables = Readonly<Record<'VERDICT_NATS_URL' | 'SHOP_URL' | 'BILLING_URL', string>>
@@ -12,15 +11,9 @@ type Variables = Readonly<Record<'VERDICT_NATS_URL' | 'SHOP_URL' | 'BILLING_URL'
 /** Starts the servers that `worker.ts` needs, and returns their addresses. */
 export async function startServers(stack: AsyncDisposableStack): Promise<Variables> {
   const nats = stack.use(await startNats())
-  const postgres = stack.use(await startPostgres())
+  const { shop, billing } = await startDatabases(stack, ['shop', 'billing'], { schema: 'create table entry (id int)' })
   await (await createReplica(nats.url, stack)).start()
-  const create = async (name: string): Promise<string> => {
-    const url = new URL(name, postgres.url).href
-    await query(postgres, `create database ${name}`)
-    await query({ url }, 'create table entry (id int)')
-    return url
-  }
-  return { VERDICT_NATS_URL: nats.url, SHOP_URL: await create('shop'), BILLING_URL: await create('billing') }
+  return { VERDICT_NATS_URL: nats.url, SHOP_URL: shop.url, BILLING_URL: billing.url }
 }
 
 /** Sends SIGTERM to a busy worker, and lets the work continue once the shutdown waits, unless the listener `hangs`. */

@@ -2,9 +2,8 @@ import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Cluster } from '../../../../infra/servers/cluster.ts'
-import { type PostgresServer, startPostgres } from '../../../../infra/servers/postgres.ts'
-import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
-import { query } from '../../../../infra/servers/query.ts'
+import { type Database, Fixture, startDatabases } from '../../../../infra/servers/fixture.ts'
+import { nodeCommand, type Process } from '../../../../infra/servers/process.ts'
 import { schema } from './bank.ts'
 import { NatsCluster } from './nats-cluster.ts'
 
@@ -14,70 +13,45 @@ const accounts = 100
 /**
  * Three replicas, two banks with two instances each, and a cluster of NATS: every process that an operator restarts.
  */
-export class System implements AsyncDisposable {
+export class System extends Fixture {
   readonly nats: NatsCluster
-  readonly #cluster: Cluster
-  readonly #instances: readonly Process[]
-  readonly #database: PostgresServer
-  readonly #resources: AsyncDisposableStack
+  readonly #instances: Process[] = []
 
   private constructor(
-    nats: NatsCluster,
+    end: AsyncDisposableStack,
     cluster: Cluster,
-    database: PostgresServer,
-    folder: string,
-    resources: AsyncDisposableStack,
+    databases: Record<string, Database>,
+    nats: NatsCluster,
   ) {
+    super(end, cluster, databases)
     this.nats = nats
-    this.#database = database
-    this.#resources = resources
-    const service = (name: string, program: string, own: Readonly<Record<string, string>>): Process => {
-      const environment = { VERDICT_NATS_URL: nats.url, ...own }
-      const made = new Process({ name, command: nodeCommand(program), environment, logFolder: folder })
-      resources.defer(async () => void (await made.terminate()))
-      return made
-    }
-    this.#cluster = cluster
-    this.#instances = banks.flatMap((bank) =>
-      [1, 2].map((nth) =>
-        service(`${bank}-${nth}`, 'test/processes/end-to-end/rolling/serve.ts', {
-          BANK: bank,
-          DATABASE_URL: this.#databaseOf(bank).url,
-        }),
-      ),
-    )
   }
 
-  static async start(): Promise<System> {
-    const resources = new AsyncDisposableStack()
-    try {
-      const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-rolling-'))
-      resources.defer(() => folder.remove())
-      const [nats, database] = await Promise.all([
-        NatsCluster.start().then((started) => resources.use(started)),
-        startPostgres().then((started) => resources.use(started)),
-      ])
-      const options = { natsUrl: nats.url, folder: join(folder.path, 'group'), logFolder: folder.path }
-      const cluster = resources.use(await Cluster.create(['n1', 'n2', 'n3'], options))
-      const system = new System(nats, cluster, database, folder.path, resources)
-      for (const bank of banks) {
-        await query(database, `create database ${bank}`)
-        const opening = `insert into account select n, 0 from generate_series(0, ${accounts}) n`
-        await query(system.#databaseOf(bank), `${schema} ${opening}`)
+  /** Everything runs until `end` is disposed. */
+  static async start(end: AsyncDisposableStack): Promise<System> {
+    const logFolder = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-rolling-'))).path
+    const opening = `insert into account select n, 0 from generate_series(0, ${accounts}) n`
+    const [nats, databases] = await Promise.all([
+      NatsCluster.start().then((started) => end.use(started)),
+      startDatabases(end, banks, { schema: `${schema} ${opening}` }),
+    ])
+    const options = { natsUrl: nats.url, folder: join(logFolder, 'group'), logFolder }
+    const system = new System(end, end.use(await Cluster.create(['n1', 'n2', 'n3'], options)), databases, nats)
+    const command = nodeCommand('test/processes/end-to-end/rolling/serve.ts')
+    for (const bank of banks)
+      for (const name of [`${bank}-1`, `${bank}-2`]) {
+        const instance = await system.createInstance(bank, { name, command, environment: { BANK: bank }, logFolder })
+        system.#instances.push(end.adopt(instance, async () => void (await instance.terminate())))
       }
-      await Promise.all([cluster, ...system.#instances].map((one) => one.start()))
-      return system
-    } catch (error) {
-      await resources.disposeAsync()
-      throw error
-    }
+    await Promise.all([system.cluster, ...system.#instances].map((one) => one.start()))
+    return system
   }
 
   /** Restarts one process each, as `systemctl restart` does; resolves when it serves again. */
   get restarts(): readonly (() => Promise<void>)[] {
     return [
       // The next replica is not stopped before this one has caught up.
-      ...this.#cluster.members.map((member) => () => restart(member.process).then(() => member.ready())),
+      ...this.cluster.members.map((member) => () => restart(member.process).then(() => member.ready())),
       ...this.#instances.map((instance) => () => restart(instance)),
       ...this.nats.restarts,
     ]
@@ -85,15 +59,7 @@ export class System implements AsyncDisposable {
 
   /** What both banks have. */
   async query(text: string): Promise<Record<string, unknown>[]> {
-    return (await Promise.all(banks.map((bank) => query(this.#databaseOf(bank), text)))).flat()
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#resources.disposeAsync()
-  }
-
-  #databaseOf(bank: (typeof banks)[number]): { readonly url: string } {
-    return { url: this.#database.url.replace(/postgres$/, bank) }
+    return (await Promise.all(banks.map((bank) => this.database(bank).query(text)))).flat()
   }
 }
 

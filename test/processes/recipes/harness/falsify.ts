@@ -1,6 +1,6 @@
 // Shows that the check of a recipe can fail, by running it again on falsified observations of a round that has passed.
 import { expect, vi } from 'vitest'
-import type { Row } from './database.ts'
+import type { Row } from '../../../../infra/servers/fixture.ts'
 import type { FaultKind } from './faults.ts'
 import type { Reply, System } from './system.ts'
 

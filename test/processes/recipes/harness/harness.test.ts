@@ -1,8 +1,8 @@
 // Gives the harness invented systems, which need no server.
 import { describe, expect, test } from 'vitest'
+import type { Row } from '../../../../infra/servers/fixture.ts'
 import { expectTrueReplies } from '../library-programs.ts'
 import { checkSale } from '../mug-shop.ts'
-import type { Row } from './database.ts'
 import { findAcceptedFalsifications } from './falsify.ts'
 import type { Fault, FaultKind } from './faults.ts'
 import { expectRowsAsReported, type Recipe, type Result, runRecipe } from './recipes.ts'

@@ -1,11 +1,18 @@
 // The processes on which recipes run: one Verdict server, a server for each database, and the services.
+
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Cluster } from '../../../../infra/servers/cluster.ts'
+import {
+  behindProxy,
+  type DatabaseOptions,
+  Fixture,
+  type ProxiedDatabase,
+  startDatabase,
+} from '../../../../infra/servers/fixture.ts'
 import { freePorts } from '../../../../infra/servers/port.ts'
-import { type Environment, nodeCommand, Process } from '../../../../infra/servers/process.ts'
+import { type Environment, nodeCommand, type Process } from '../../../../infra/servers/process.ts'
 import { until } from '../../../../infra/servers/until.ts'
-import { type Database, type DatabaseOptions, startDatabase } from './database.ts'
 
 export interface ServiceOptions {
   /** The text of its program. */
@@ -41,40 +48,32 @@ export interface Reply {
   readonly body?: unknown
 }
 
-export class System {
-  readonly cluster: Cluster
-  readonly databases: Map<string, Database> = new Map()
+export class System extends Fixture<ProxiedDatabase> {
   readonly services: Map<string, Process> = new Map()
   readonly #ports = new Map<string, number>()
 
-  private constructor(cluster: Cluster) {
-    this.cluster = cluster
-  }
-
   /** Starts all processes, which run until `end` is disposed. */
   static async start(options: SystemOptions, end: AsyncDisposableStack): Promise<System> {
-    const system = new System(end.use(await Cluster.create(options.servers ?? ['a'])))
-    await system.cluster.start()
+    const cluster = end.use(await Cluster.create(options.servers ?? ['a']))
+    await cluster.start()
     const variables = { NODE_ENV: 'production', ...(await options.setUp?.(end)) }
+    const databases: Record<string, ProxiedDatabase> = {}
     for (const [name, database] of Object.entries(options.databases)) {
-      system.databases.set(name, await startDatabase(database, end))
-      Object.assign(variables, { [`${name.toUpperCase()}_DATABASE_URL`]: system.database(name).url })
+      databases[name] = await behindProxy(end, await startDatabase(end, database))
+      Object.assign(variables, { [`${name.toUpperCase()}_DATABASE_URL`]: databases[name].url })
     }
+    const system = new System(end, cluster, databases)
     for (const name of Object.keys(options.services)) {
       system.#ports.set(name, await freePorts())
       Object.assign(variables, { [`${name.toUpperCase()}_URL`]: system.urlOf(name) })
     }
-    await system.#startServices(options, variables, end)
+    await system.#startServices(options, variables)
     return system
   }
 
   /** The latest lines of all services, for the message of a failure. */
   get logs(): string {
     return [...this.services].map(([name, { lastLines }]) => `--- ${name}\n${lastLines}`).join('\n')
-  }
-
-  database(name: string): Database {
-    return find(this.databases, name)
   }
 
   service(name: string): Process {
@@ -99,14 +98,14 @@ export class System {
 
   /** Waits until every database has applied its outcomes. */
   async settle(): Promise<void> {
-    for (const database of this.databases.values()) await until(async () => !(await database.hasPreparedBranches()))
+    for (const database of this.databases.values()) await until(async () => (await database.prepared()).length === 0)
   }
 
-  async #startServices(options: SystemOptions, variables: Environment, end: AsyncDisposableStack): Promise<void> {
+  async #startServices(options: SystemOptions, variables: Environment): Promise<void> {
     // Below `test`, the programs find Verdict and the libraries.
     const parent = join(import.meta.dirname, '..', 'dist')
     mkdirSync(parent, { recursive: true })
-    const cwd = end.use(mkdtempDisposableSync(join(parent, 'programs-'))).path
+    const cwd = this.end.use(mkdtempDisposableSync(join(parent, 'programs-'))).path
     for (const [name, text] of Object.entries(options.files ?? {})) write(join(cwd, name), text)
     for (const [key, service] of Object.entries(options.services)) {
       const { name = key, code, program = join(cwd, `${key}.ts`), ready = /listens/, tokenArguments = [] } = service
@@ -114,10 +113,15 @@ export class System {
       const environment = {
         ...variables,
         PORT: String(this.#ports.get(key)),
-        DATABASE_URL: this.databases.get(name)?.url ?? '',
         VERDICT_NATS_URL: await this.cluster.addressFor(name, ...tokenArguments),
       }
-      const child = end.use(new Process({ name: key, command: nodeCommand(program), cwd, environment, ready }))
+      const child = await this.createInstance(name, {
+        name: key,
+        command: nodeCommand(program),
+        cwd,
+        environment,
+        ready,
+      })
       this.services.set(key, child)
       await child.start()
     }

@@ -8,10 +8,10 @@ import { join } from 'node:path'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import express from 'express'
+import type { Row } from '../../../../infra/servers/fixture.ts'
 import { natsProgram } from '../../../../infra/servers/nats.ts'
 import { freePorts } from '../../../../infra/servers/port.ts'
 import { Process } from '../../../../infra/servers/process.ts'
-import type { Row } from '../harness/database.ts'
 
 /** A webhook or a payment provider. It redirects to a page that answers every GET. */
 export class HttpReceiver {
