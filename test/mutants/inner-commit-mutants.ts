@@ -4,6 +4,7 @@ const files = {
   work: 'test/processes/differential/postponed-work.test.ts',
   chains: 'test/processes/differential/trigger-chains.test.ts',
   hidden: 'test/processes/differential/hidden-settings.test.ts',
+  tenants: 'test/processes/libraries/tenant-triggers.test.ts',
   marker: 'packages/postgres/test/marker.integration.test.ts',
 }
 
@@ -14,6 +15,13 @@ function rule(fault: string, code: string, replacement: string, file: keyof type
 
 /** The rules for deferred triggers, temporary tables and local settings at an inner commit on PostgreSQL. */
 export const innerCommitMutants: readonly Mutant[] = [
+  rule(
+    'a trigger runs after a hook has reset the tenant of its checkout',
+    'this.#clientsWithSettings.has(client)',
+    'false',
+    'tenants',
+    'the trigger of each inner transaction has the tenant of its checkout',
+  ),
   rule(
     'an inner commit leaves its deferred triggers to the end of the branch',
     'await this.#state.commitWork(transaction, client)',
@@ -68,7 +76,7 @@ export const innerCommitMutants: readonly Mutant[] = [
   ),
   rule(
     'an inner commit runs a trigger before the callback has written its rows',
-    '!(mustRun || scope.isOutermost)',
+    '!(mustRun || scope.isOutermost || hasSessionSettings)',
     'false',
     'work',
     'a trigger that a callback fires in one inner transaction sees the rows of the next',
@@ -152,7 +160,7 @@ export const innerCommitMutants: readonly Mutant[] = [
   ),
   rule(
     "a check fails between a route's debit and its credit",
-    "mayWait: !mustRun && scope.kind !== 'transaction'",
+    'mayWait: !mustRun && !isCommitOfRoute',
     'mayWait: false',
     'work',
     'may be two statements, with the check coded',

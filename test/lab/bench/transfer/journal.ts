@@ -19,7 +19,7 @@ export async function walOfBranch(system: System): Promise<number> {
   const clients = system.databases.map(({ url }) => new pg.Client(url))
   try {
     await Promise.all(clients.map((client) => client.connect()))
-    await Promise.all(clients.map((client) => fillJournal(client, 0, rows)))
+    await Promise.all(clients.map((client) => fillJournal(client)))
     const measured: number[] = []
     for (let turn = 0; turn < checkpoints; turn += 1) {
       await Promise.all(clients.map((client) => client.query('checkpoint')))
@@ -41,12 +41,8 @@ async function positionsOf(clients: readonly pg.Client[]): Promise<number> {
   return found.reduce((sum, { rows: [row] }) => sum + Number(row?.bytes), 0)
 }
 
-/**
- * Copies a row that is there under other ids, from so many copies to so many: the random part, which makes each id the
- * transaction's own, is drawn anew.
- */
-export async function fillJournal(client: pg.Client, from: number, to: number): Promise<void> {
-  if (from === to) return
+/** Copies a row of the journal under other ids, in which only the random part is new. */
+async function fillJournal(client: pg.Client): Promise<void> {
   await client.query(`
     alter table verdict.branch disable trigger check_floor;
     create temporary table made as select * from verdict.branch where state = 'committed' order by id limit 1;
@@ -54,7 +50,7 @@ export async function fillJournal(client: pg.Client, from: number, to: number): 
     insert into verdict.branch (id, participant, state, xid, digest, token, mode)
       select left(made.id, -20) || translate(left(encode(sha256(n::text::bytea), 'hex'), 20), '0189', 'wxyz'),
         made.participant, made.state, made.xid, made.digest, made.token, made.mode
-      from made, generate_series(${from + 1}, ${to}) n order by 1;
+      from made, generate_series(1, ${rows}) n order by 1;
     drop table made;
     alter table verdict.branch enable always trigger check_floor;
     analyze verdict.branch`)
