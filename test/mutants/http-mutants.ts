@@ -401,20 +401,6 @@ export const httpMutants: readonly Mutant[] = [
     caughtBy: requests('if its fetch is not awaited, because a redirect may follow'),
   },
   {
-    fault: 'H9: a call does not carry strictHttp',
-    package: 'client',
-    code: 'call.strictHttp ?? strictHttpToSend()',
-    replacement: 'call.strictHttp',
-    caughtBy: requests('the origins of its callers, which a service of 0.11.0 needs'),
-  },
-  {
-    fault: 'H9: a delegation does not carry strictHttp',
-    package: 'participant',
-    code: 'strictHttpToSend(this.#strictHttp)',
-    replacement: 'undefined',
-    caughtBy: requests('the origins of its callers, which a service of 0.11.0 needs'),
-  },
-  {
     fault: 'H4: a process that only serves lets a writing request pass',
     package: 'participant',
     code: '  guardRequests()\n',

@@ -125,7 +125,7 @@ describe('the last call of a branch', () => {
   test('may come with the request: it runs once, and commits with the others', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
-    expect(env.answers).toMatchObject([{ message: { result: { takesLastCall: true, locked: true } } }])
+    expect(env.answers).toMatchObject([{ message: { result: { takesLastCall: true } } }])
     const list = loneList(env.instance(), token, 2)
     const release = env.store.hold('commit')
     for (const again of [false, true]) env.commitOnePhase(list, { to: env.instance(), lastCall: writing('b'), again })

@@ -60,7 +60,6 @@ function decided(answer: object): Message {
 
 const small: readonly Message[] = [
   call(),
-  call({ strictHttp: { allow: [] } }),
   result(bytes),
   onePhase(),
   decided({ kind: 'committed', took: { runMs: 0, commitMs: 1 } }),
@@ -77,7 +76,7 @@ test.each(small)('a copied $type equals a decoded one, and shares no object', (m
 })
 
 test('a local message that may be large is encoded, so that size limits apply', () => {
-  const calls = [{ args: large }, { metadata: large }, { strictHttp: { allow: ['http://localhost'] } }].map(call)
+  const calls = [{ args: large }, { metadata: large }].map(call)
   const commits = [
     onePhase({ lastCall: { name: 'send', args: large } }),
     decided({ kind: 'committed', results: [large] }),

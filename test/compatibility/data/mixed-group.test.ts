@@ -4,7 +4,7 @@ import { startNats } from '../../../infra/servers/nats.ts'
 import { type Half, startHalf } from './mixed-group.ts'
 import type { Commands } from './previous-release.ts'
 import { hasCommit, previousCommit, previousVersion, startRelease } from './released-sources.ts'
-import type { Name, Visit } from './visited-service.ts'
+import type { Lookup, Name, Visit } from './visited-service.ts'
 
 const chains: readonly { readonly owner: Name; readonly path: readonly Name[] }[] = [
   { owner: 'new', path: ['old', 'new'] },
@@ -35,6 +35,8 @@ describe.skipIf(!hasCommit(previousCommit)).each(['old', 'new'] as const)(
           role: () => ask('role'),
           stall: () => ask('stall'),
           transact: (visit) => ask('transact', visit),
+          lookUp: (lookups) => ask('lookUp', lookups),
+          setStuck: (isStuck) => ask('setStuck', isStuck),
           snapshot: (key) => ask('snapshot', key),
           read: (key) => ask('read', key),
         },
@@ -72,6 +74,26 @@ describe.skipIf(!hasCommit(previousCommit)).each(['old', 'new'] as const)(
       await expect.poll(() => services[called].read(key)).toEqual({ value: 1, held: 0 })
     })
 
+    test.each([
+      ['new', 'old'],
+      ['old', 'new'],
+    ] as const)('R38: a call of the %s owner waits for an earlier commit in the %s service', async (owner, called) => {
+      const visit: Visit = { key: `stuck in ${called}`, path: [called, owner], by: 'operation', isRefused: false }
+      const lookups = (['transaction', 'ordered submit'] as const).flatMap((by): Lookup[] => [
+        { key: visit.key, first: owner, by },
+        { key: visit.key, first: owner, by, waitForCommits: 'always' },
+      ])
+      await services[called].setStuck(true)
+      try {
+        expect(await services[owner].transact(visit)).toBe('committed')
+        expect(await services[owner].lookUp(lookups)).toEqual(lookups.map(() => 'lock-timeout'))
+      } finally {
+        await services[called].setStuck(false)
+      }
+      await expectSettled(visit.key, 1)
+      expect(await services[owner].lookUp(lookups)).toEqual(lookups.map(() => 1))
+    })
+
     describe.each(chains)('a chain from the $owner owner through $path', ({ owner, path }) => {
       const visitBy = (by: Visit['by'], isRefused: boolean): Visit => ({
         key: [owner, path, by, isRefused].join(),
@@ -85,6 +107,12 @@ describe.skipIf(!hasCommit(previousCommit)).each(['old', 'new'] as const)(
         expect(await services[owner].transact(visit)).toBe('committed')
         await expectSettled(visit.key, 1)
         expect(await services[owner].snapshot(visit.key)).toEqual([1, 1])
+      })
+
+      test('H9: aborts in both services if the last one sends a writing request to an undeclared origin', async () => {
+        const visit = { ...visitBy('operation', false), key: [owner, path, 'elsewhere'].join(), postsElsewhere: true }
+        expect(await services[owner].transact(visit)).toBe('nested-call')
+        await expectSettled(visit.key, undefined)
       })
 
       test.each([

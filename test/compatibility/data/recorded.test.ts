@@ -223,6 +223,22 @@ describe.each(recordings.filter((each) => each.has('inventory.json')))('an embed
   )
 })
 
+/** The fields that earlier releases send, and that neither this release nor the previous one acts on. */
+const retiredFields: Readonly<Record<string, readonly string[]>> = {
+  call: ['onlyAfterLocks', 'strictHttp'],
+  result: ['keepsReadView', 'locked', 'strictHttp'],
+  commit: ['waitForCommits'],
+  prepare: ['waitForCommits'],
+  announce: ['detectsDeadlocks', 'reportsVisibility'],
+  recalled: ['detectsDeadlocks', 'reportsVisibility'],
+}
+
+function withoutRetiredFields(type: string, written: unknown): object {
+  const message = Object(written)
+  for (const field of retiredFields[type] ?? []) delete (type === 'result' ? message.result : message)[field]
+  return message
+}
+
 describe.each(recordings.filter((each) => each.has('messages.json')))('messages of $version', (recording) => {
   const { packets, raft } = recording.readJson<RecordedMessages>('messages.json')
 
@@ -232,11 +248,7 @@ describe.each(recordings.filter((each) => each.has('messages.json')))('messages 
       const written: unknown = new Unpackr({ useRecords: false, mapsAsObjects: true }).unpack(
         bytesOf(hex).subarray(bodyAt),
       )
-      // Every branch waits for earlier commits, so this release ignores `onlyAfterLocks`.
-      const { onlyAfterLocks: _, ...fields } = Object(written)
-      // `keepsReadView` served only a warning, and also counted the level of an inner transaction.
-      delete fields.result?.keepsReadView
-      expect(message).toMatchObject(fields)
+      expect(message).toMatchObject(withoutRetiredFields(type, written))
       expect(message.type).toBe(type)
       expect(decodePacket(encodePacket({ request, message }))).toEqual({ request, message })
     }

@@ -2,8 +2,9 @@
  * A participant and a client that pass a call along a path of services. This file also runs on the sources of the last
  * release.
  */
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type Contract, connect, isTransactionAborted } from '@verdict/client'
 import { joinHttp } from '@verdict/http'
@@ -25,6 +26,16 @@ export interface Visit {
   readonly by: 'operation' | 'HTTP request' | 'deferred call'
   /** Whether the last service refuses after its write. */
   readonly isRefused: boolean
+  /** Whether the last service sends a writing request to an origin that it has not declared. */
+  readonly postsElsewhere?: boolean
+}
+
+/** A transaction that works in the service `first`, and then reads `key` in the other one without a lock. */
+export interface Lookup {
+  readonly key: string
+  readonly first: Name
+  readonly by: 'transaction' | 'ordered submit'
+  readonly waitForCommits?: 'always'
 }
 
 type Visited = Contract<{
@@ -36,6 +47,10 @@ type Visited = Contract<{
 export type VisitedService = {
   /** Returns `committed`, or the code of the abort. */
   transact(visit: Visit): Promise<string>
+  /** Runs the lookups at once. Returns what each has read, or the code of its abort. */
+  lookUp(lookups: readonly Lookup[]): Promise<unknown[]>
+  /** While this is set, the database fails to finish prepared branches. */
+  setStuck(isStuck: boolean): Promise<true>
   /** Returns the values of a key in both services. */
   snapshot(key: string): Promise<unknown[]>
   /** Returns the committed value of a key, and the number of locks and prepared branches. */
@@ -48,6 +63,19 @@ export type VisitedService = {
  */
 const urls = { old: '', new: '' }
 
+/** The URL of a server of this process that is not declared, and that accepts every request. */
+let elsewhere = ''
+
+async function listen(server: Server, end: AsyncDisposableStack): Promise<string> {
+  await once(end.use(server).listen(0, '127.0.0.1'), 'listening')
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+function codeOf(error: unknown): string {
+  if (isTransactionAborted(error)) return error.reason.code
+  throw error
+}
+
 /** Calls the next service of a path. A route has no `context`, and needs none for its requests. */
 async function callNext(
   context: Pick<CallContext & DeferringContext, 'on' | 'after'> | undefined,
@@ -56,6 +84,7 @@ async function callNext(
   const visit = { ...rest, path }
   if (next === undefined) {
     if (visit.isRefused) throw refuse('sold-out')
+    if (visit.postsElsewhere) await fetch(elsewhere, { method: 'POST' })
   } else if (visit.by === 'operation') await context?.on<Visited>(next).visit(visit)
   else if (visit.by === 'deferred call') context?.after<Visited>(next).visit(visit)
   else {
@@ -73,6 +102,7 @@ export async function startVisitedService(
 ): Promise<VisitedService> {
   const database = memoryDatabase()
   const resource = memoryResource(database)
+  const finish = resource.finish.bind(resource)
   const client = end.use(await connect({ servers, owner: `${name}-owner` }))
   const route = async (url: string): Promise<void> => {
     const visit = JSON.parse(decodeURIComponent(url.slice(`/${name}/`.length))) as Visit
@@ -99,21 +129,35 @@ export async function startVisitedService(
       count: (key: string, { table }) => table.peek(key),
     },
   })
-  await once(end.use(network).listen(0, '127.0.0.1'), 'listening')
+  const origin = await listen(network, end)
+  elsewhere = await listen(
+    createServer((_, response) => response.end()),
+    end,
+  )
   end.use(await participant.serve({ servers }))
-  for (const each of ['old', 'new'] as const)
-    urls[each] = `http://127.0.0.1:${(network.address() as AddressInfo).port}/${each}`
+  for (const each of ['old', 'new'] as const) urls[each] = `${origin}/${each}`
   joinHttp(urls)
   const options = { budgetMs: 60_000 }
+  const lookUp = async ({ key, first, by, waitForCommits }: Lookup): Promise<unknown> => {
+    const second = first === 'old' ? 'new' : 'old'
+    const visit: Visit = { key: randomUUID(), path: [], by: 'operation', isRefused: false }
+    const withWait = { ...options, retry: 'never', ...(waitForCommits && { waitForCommits }) } as const
+    if (by === 'ordered submit') {
+      const calls = [client.call<Visited>(first).visit(visit), client.call<Visited>(second).count(key)]
+      return (await client.submit(calls, { ...withWait, ordered: true })).values?.[1]
+    }
+    const { value } = await client.transaction(async (tx) => {
+      await tx.on<Visited>(first).visit(visit)
+      return await tx.on<Visited>(second).count(key)
+    }, withWait)
+    return value
+  }
   return {
-    async transact(visit) {
-      try {
-        await client.transaction((tx) => callNext(tx, visit), options)
-        return 'committed'
-      } catch (error) {
-        if (isTransactionAborted(error)) return error.reason.code
-        throw error
-      }
+    transact: (visit) => client.transaction((tx) => callNext(tx, visit), options).then(() => 'committed', codeOf),
+    lookUp: (lookups) => Promise.all(lookups.map((lookup) => lookUp(lookup).catch(codeOf))),
+    async setStuck(isStuck) {
+      resource.finish = isStuck ? () => Promise.reject(new Error('The database is stuck.')) : finish
+      return true
     },
     async snapshot(key) {
       const names = Object.keys(urls)

@@ -19,9 +19,8 @@ export async function hasUnsettledCommit(context: ClientContext, plan: Plan): Pr
 }
 
 /**
- * Delays a one-shot transaction, until its participants have applied the earlier commits, because a participant of
- * 0.11.0 does not wait in it, and none waits for an undecided commit.
- * It returns early if the caller's signal is aborted.
+ * Delays a one-shot transaction until its participants have applied the earlier commits, because no participant waits
+ * for an undecided commit. It returns early if the caller's signal is aborted.
  * @throws TransactionAborted, or InDoubt if another attempt with the caller's id may commit (rule R17)
  */
 export async function waitBeforeSubmit(context: ClientContext, plan: Plan, list: BranchList): Promise<void> {

@@ -1,20 +1,18 @@
-import type { Call, ParticipantName, WaitForCommits } from '@verdict/protocol'
+import type { ParticipantName, WaitForCommits } from '@verdict/protocol'
 import type { OtherBranches } from '@verdict/protocol/internal'
 import type { Waits } from './cost.ts'
 
 /** Tracks which branches of a transaction must wait for earlier commits again, because of work elsewhere (rule R38). */
 export class WorkTracker {
   #option: WaitForCommits | undefined
-  #mayHoldLocks: boolean
   /** The participants whose branches have begun a wait since the last work of any other branch. */
   readonly #informed = new Set<ParticipantName>()
   readonly #withHiddenWork = new Set<ParticipantName>()
   readonly #waits: Waits | undefined
 
-  constructor(option: WaitForCommits | undefined, hasLease: boolean, waits: Waits | undefined) {
+  constructor(option: WaitForCommits | undefined, waits: Waits | undefined) {
     this.#waits = waits
     this.#option = option
-    this.#mayHoldLocks = hasLease
   }
 
   /** Gives the rest of the transaction the option `'always'`. */
@@ -25,14 +23,13 @@ export class WorkTracker {
 
   /** Records that a statement or a call has ended, at this participant if there is one. */
   noteWork(at: ParticipantName | undefined): void {
-    this.#mayHoldLocks = true
     for (const participant of this.#informed) if (participant !== at) this.#informed.delete(participant)
   }
 
   /** Returns the field `waitForCommits` for the next call to a participant, whose branch then waits. */
-  forCall(participant: ParticipantName): Call['waitForCommits'] {
+  forCall(participant: ParticipantName): WaitForCommits | undefined {
     this.#takeNews(participant)
-    return this.#option ?? (this.#mayHoldLocks ? 'after-locks' : undefined)
+    return this.#option
   }
 
   /** Adds a branch's wait to the receipt. */

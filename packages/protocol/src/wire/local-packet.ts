@@ -35,7 +35,7 @@ export class LocalPacket extends Uint8Array {
 /** Accepts the messages that a service sends to itself in most transactions. */
 function copyPayloadIfSmall(message: Message): Message | undefined {
   if (message.type === 'call' && message.operation === localOperation) {
-    if (message.metadata || message.strictHttp?.allow.length) return undefined
+    if (message.metadata) return undefined
     const args = copyIfSmall(message.args)
     return args && { ...message, args }
   }
