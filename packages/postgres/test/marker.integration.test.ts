@@ -134,6 +134,16 @@ test.for([
   expect(await sql(total)).toEqual([{ total: 900 }])
 })
 
+test.for(['pg_trigger', 'pg_constraint'])('a role that may not read %s starts, and commits', async (table) => {
+  const { sql, start } = await createDatabase(tables + triggers)
+  await sql(`revoke select on ${table} from public`, 'postgres')
+  await start() // this one creates the tables
+  const { branch } = await (await start())('select from sale')
+  await branch.session.sql.query('insert into sale values (1)')
+  expect(await branch.commit({ ...makeNote(), rowAlways: false })).toEqual({ kind: 'committed' })
+  expect(await sql(total)).toEqual([{ total: 900 }])
+})
+
 describe('the marker does not make a writer of an inner transaction', () => {
   const open = async (text: string) => {
     const { start } = await createDatabase(`${tables + triggers} insert into charge values (1, 1)`)

@@ -21,6 +21,9 @@ export const deferrableTriggers = `pg_trigger join pg_constraint on pg_constrain
  */
 export const anyTrigger = 'pg_trigger.oid > 0'
 
+/** SQL: whether the role may evaluate `lacksMarker`, which fails even in a branch of CASE that is not taken. */
+export const maySeeTriggers = `has_table_privilege('pg_trigger', 'select') and has_table_privilege('pg_constraint', 'select')`
+
 /** SQL: whether the database needs the marker and does not have it. It needs no right on the schema `verdict`. */
 export const lacksMarker: string = `not exists (select from pg_constraint where conname = 'verdict_marker')
   and exists (select from ${deferrableTriggers} and ${anyTrigger})`
@@ -30,7 +33,9 @@ export const lacksMarker: string = `not exists (select from pg_constraint where 
  * schema gets no grant, which would expose the other tables to roles with default privileges. The row is deleted at
  * once, because the role may have changed by the time that the marker runs.
  */
-export const createMarker: string = `do $body$ begin if has_schema_privilege('verdict', 'create') and ${lacksMarker} then
+export const createMarker: string = `do $body$ begin
+if not (has_schema_privilege('verdict', 'create') and ${maySeeTriggers}) then return; end if;
+if ${lacksMarker} then
   create unlogged table verdict.marker ();
   create or replace function verdict.defer_again() returns trigger language plpgsql set enable_seqscan = off as $function$
   declare wanted text := current_setting('verdict.marker', true);
