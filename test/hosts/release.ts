@@ -29,6 +29,15 @@ export const currentRelease: Release = releaseIn(root, {})
 
 /** Takes a release from Git, and writes it into a new folder. It uses the libraries of this clone. */
 export function checkOutPreviousRelease(folder: string, commit: string): Release {
+  return writeRelease(folder, commit)
+}
+
+/** Copies the sources of this clone into a new folder, in which a test can change them. */
+export function copyCurrentRelease(folder: string): Release {
+  return writeRelease(folder, undefined)
+}
+
+function writeRelease(folder: string, commit: string | undefined): Release {
   mkdirSync(folder)
   checkOutSources(commit, folder)
   // With this manifest and this link, the programs and the packages can import the folder as `verdict`.

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import {
   cpSync,
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempDisposableSync,
   readdirSync,
@@ -19,8 +20,6 @@ const root: string = join(import.meta.dirname, '..', '..', '..')
 /** The commits of the releases whose code tests run. */
 export const commits = {
   '0.4.0': 'd049d837', // writes stores that must still open
-  '0.8.0': 'eabaabdb', // these two have faults that the races must find
-  '0.9.0': 'e01db65b',
   '0.12.0': 'a4ab235ac',
 } as const
 
@@ -76,13 +75,18 @@ export async function startRelease<C extends Commands>(
 }
 
 /**
- * Writes the packages of an earlier commit into a folder. A program in that folder imports them as `@verdict/*`. They
- * use the libraries of this clone, so nothing is installed.
+ * Writes the packages of an earlier commit into a folder, or those of the working tree if there is no commit. A program
+ * in that folder imports them as `@verdict/*`. They use the libraries of this clone, so nothing is installed.
  */
-export function checkOutSources(commit: string, folder: string): void {
-  const paths = [':(glob)packages/*/package.json', ':(glob)packages/*/src/**']
-  const input = execFileSync('git', ['archive', commit, ...paths], { cwd: root, maxBuffer: 64 * 1024 * 1024 })
-  execFileSync('tar', ['-x', '-C', folder], { input })
+export function checkOutSources(commit: string | undefined, folder: string): void {
+  if (commit === undefined) {
+    for (const path of globSync('packages/*/{package.json,src}', { cwd: root }))
+      cpSync(join(root, path), join(folder, path), { recursive: true })
+  } else {
+    const paths = [':(glob)packages/*/package.json', ':(glob)packages/*/src/**']
+    const input = execFileSync('git', ['archive', commit, ...paths], { cwd: root, maxBuffer: 64 * 1024 * 1024 })
+    execFileSync('tar', ['-x', '-C', folder], { input })
+  }
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   for (const part of readdirSync(join(folder, 'packages'))) {
     const home = join('packages', part)

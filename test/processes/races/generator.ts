@@ -23,7 +23,7 @@ type GuardKind = (typeof guardKinds)[number]
 
 export const guardKindOf = (seed: number): GuardKind => guardKinds[seed % guardKinds.length] ?? 'row'
 
-export const isHidden = (kind: GuardKind): boolean => hiddenGuards.some((guard) => guard === kind)
+const isHidden = (kind: GuardKind): boolean => hiddenGuards.some((guard) => guard === kind)
 
 /** A foreign key takes a shared lock, which the other servers may release at the vote. */
 export const needsPostgres = (kind: GuardKind): boolean => kind === 'advisory-lock' || kind === 'foreign-key'
@@ -139,10 +139,4 @@ export function onOneDatabase({ programs }: Race, service: ServiceName): Race {
     ...(program.job && { job: { service, reads: service } }),
   })
   return { programs: programs.map(move), delaysMs: {} }
-}
-
-/** Removes the option `waitForCommits`, which release 0.8.0 does not have. */
-export function withDefaultWaits(race: Race): Race {
-  const programs = race.programs.map(({ options: { wait }, ...rest }) => ({ ...rest, options: wait ? { wait } : {} }))
-  return { ...race, programs }
 }

@@ -1,17 +1,16 @@
 // The command for any seeds of the races. README.md explains the test.
 import { parseArgs } from 'node:util'
 import { checkRaces, failuresOf, seedRange } from './check.ts'
-import { generateRace, generateSlowRace, withDefaultWaits } from './generator.ts'
+import { generateRace, generateSlowRace } from './generator.ts'
 import type { Race } from './programs.ts'
-import { type OldRelease, System } from './system.ts'
+import { System } from './system.ts'
 
-const usage = `npm run lab -- races [--seeds 100] [--from 1] [--old 0.9.0] [--verbose]
+const usage = `npm run lab -- races [--seeds 100] [--from 1] [--verbose]
 
 Races generated programs on PostgreSQL, MariaDB and MySQL, and exits with 1 unless their results match a serial order.
 
 --seeds    the number of races, each of which takes about a second
 --from     the first seed
---old      runs release 0.8.0 or 0.9.0 instead of the sources, which fails
 --verbose  prints every race, and not only the failures
 `
 
@@ -19,7 +18,6 @@ const { values } = parseArgs({
   options: {
     seeds: { type: 'string', default: '100' },
     from: { type: 'string', default: '1' },
-    old: { type: 'string' },
     verbose: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
@@ -27,11 +25,8 @@ const { values } = parseArgs({
 
 async function run(seeds: readonly number[]): Promise<void> {
   await using end = new AsyncDisposableStack()
-  const system = await System.start(end, values.old as OldRelease | undefined)
-  const raceOf = (seed: number): Race => {
-    if (values.old === '0.8.0') return withDefaultWaits(generateRace(seed))
-    return seed % 10 === 0 ? generateSlowRace(seed) : generateRace(seed)
-  }
+  const system = await System.start(end)
+  const raceOf = (seed: number): Race => (seed % 10 === 0 ? generateSlowRace(seed) : generateRace(seed))
   const findings = await checkRaces(system, seeds, raceOf)
   const failures = failuresOf(findings)
   for (const text of values.verbose ? findings.map((finding) => finding.text) : failures) console.log(text)
@@ -40,10 +35,7 @@ async function run(seeds: readonly number[]): Promise<void> {
 }
 
 if (values.help) console.log(usage)
-else if (![undefined, '0.8.0', '0.9.0'].includes(values.old)) {
-  console.error(`--old must be 0.8.0 or 0.9.0.\n\n${usage}`)
-  process.exitCode = 2
-} else if (/^\d+$/.test(values.from) && /^[1-9]\d*$/.test(values.seeds))
+else if (/^\d+$/.test(values.from) && /^[1-9]\d*$/.test(values.seeds))
   await run(seedRange(Number(values.from), Number(values.seeds)))
 else {
   console.error(`--from and --seeds must be whole numbers, and --seeds must be 1 or more.\n\n${usage}`)

@@ -1,4 +1,4 @@
-// One instance of a service, which begins programs and runs their steps. It also runs on releases from 0.8.0.
+// One instance of a service, which begins programs and runs their steps.
 import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import { json } from 'node:stream/consumers'

@@ -1,5 +1,5 @@
 // The processes on which races run: one coordinator, three database servers, and two instances of each service.
-import { cpSync, symlinkSync } from 'node:fs'
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Cluster, canRunServers } from '../../../infra/servers/cluster.ts'
 import { DatabaseProxy } from '../../../infra/servers/database-proxy.ts'
@@ -10,15 +10,18 @@ import { type PostgresServer, startPostgres } from '../../../infra/servers/postg
 import { type Environment, nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { comesTrue, until } from '../../../infra/servers/until.ts'
-import { commits } from '../../compatibility/data/released-sources.ts'
-import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
+import { copyCurrentRelease } from '../../hosts/release.ts'
+import { type Mutant, takeOut } from '../../mutants/mutant.ts'
 import { type Database, openDatabase } from './database.ts'
 import { isPostgres, type Program, plainProgram, type Race, type ServiceName, serviceNames } from './programs.ts'
 import type { Row } from './serial-orders.ts'
 import type { InstanceOptions, Outcome } from './service.ts'
 
-/** 0.8.0 does not wait for commits, and 0.9.0 waits only after a statement that looks like a lock. */
-export type OldRelease = '0.8.0' | '0.9.0'
+/** The folder from which `service.ts` runs, and the variables that it needs there. */
+interface Sources {
+  readonly folder: string
+  readonly env: Environment
+}
 
 /** What a race has done. */
 export interface Observation {
@@ -74,15 +77,15 @@ export class System {
   readonly #log: string[] = []
   #lastRace = 0
 
-  /** Starts all processes, which run until `end` is disposed. They run this checkout, unless a release is given. */
-  static async start(end: AsyncDisposableStack, old?: OldRelease): Promise<System> {
+  /** Starts all processes, which run until `end` is disposed. A mutant changes only the services. */
+  static async start(end: AsyncDisposableStack, mutant?: Mutant): Promise<System> {
     const system = new System()
     const cluster = end.use(await Cluster.create(['a']))
-    const current = { ...currentRelease, folder: import.meta.dirname }
-    const { verdict, folder, env } = old ? checkOutOldRelease(join(cluster.folder, 'old'), old) : current
+    const current: Sources = { folder: import.meta.dirname, env: {} }
+    const { folder, env } = mutant ? writeMutatedSources(join(cluster.folder, 'mutant'), mutant) : current
     const postgres = end.use(await startPostgres())
     await Promise.all([
-      cluster.start({ program: verdict.slice(1), environment: env }),
+      cluster.start(),
       ...serviceNames.map(async (name) => system.#services.push(await prepareService(name, postgres, end))),
     ])
     await Promise.all(
@@ -184,13 +187,14 @@ function selectOf(table: Row['table'], race: number): string {
   return `select program, amount from ${table} where race = ${race} and program > 0`
 }
 
-/** Returns the release, with a folder in which `service.ts` imports it. */
-function checkOutOldRelease(root: string, version: OldRelease): Release & { readonly folder: string } {
-  const release = checkOutPreviousRelease(root, commits[version])
+function writeMutatedSources(root: string, mutant: Mutant): Sources {
+  const { env } = copyCurrentRelease(root)
+  const { path, mutated } = takeOut(root, mutant)
+  writeFileSync(path, mutated)
   const folder = join(root, 'races')
   cpSync(import.meta.dirname, folder, { recursive: true })
   symlinkSync(join(import.meta.dirname, '..', '..', 'node_modules', 'mysql2'), join(root, 'node_modules', 'mysql2'))
-  return { ...release, folder }
+  return { folder, env }
 }
 
 async function prepareService(
