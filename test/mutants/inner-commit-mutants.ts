@@ -167,7 +167,7 @@ export const innerCommitMutants: readonly Mutant[] = [
   ),
   rule(
     "a failed check does not fail a route's COMMIT",
-    "!mustRun && scope.kind !== 'transaction'",
+    '!mustRun && !isCommitOfRoute',
     '!mustRun',
     'work',
     'a failed check fails an explicit COMMIT, and the code can go on',
