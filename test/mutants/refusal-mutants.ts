@@ -315,6 +315,20 @@ export const refusalMutants: readonly Mutant[] = [
     caughtBy: [inFile('test/smoke/key-data', 'the replay of an excluded field is serialized like the first value')],
   },
   {
+    fault: 'a replay ignores the toJSON of a subclass of Array',
+    package: 'client',
+    code: 'isBuiltIn(value) ? hasCustomJson(value)',
+    replacement: 'isBuiltIn(value) ? false',
+    caughtBy: [inFile('test/smoke/key-data', 'a subclass of Array replays as the result of its toJSON')],
+  },
+  {
+    fault: 'a getter finds an array in place of a Set in a replay',
+    package: 'client',
+    code: 'return !hasCustomJson(part)',
+    replacement: 'return true',
+    caughtBy: [inFile('test/smoke/key-data', 'neither its JSON nor its contents replay alike')],
+  },
+  {
     fault: 'a replay without its class shows all fields',
     package: 'client',
     code: 'if (prototype === undefined || other !== undefined)',

@@ -391,6 +391,49 @@ test('an instance is stored although one of its fields is random in each respons
   expect(instanceToPlain(replayOf(value))).toEqual({ url: expect.any(String), total: '"1.5"' })
 })
 
+class Names extends Array<{ readonly name: string }> {
+  /** The result of `map` has this method too. */
+  toJSON(): unknown {
+    return this.map(({ name }) => ({ name: `Dr ${name}` }))
+  }
+}
+
+const doctor = { name: 'Who', hash: 'secret' }
+const withToJson = <T extends object>(value: T, toJSON: (this: T) => unknown): T => inSubclass(value, { toJSON }) as T
+
+test.each<[string, object]>([
+  ['Array', Names.of(doctor)],
+  ['Set', withToJson(new Set([doctor]), () => ['Who'])],
+  ['Map', withToJson(new Map([['Who', doctor]]), () => ({ Who: 1 }))],
+  ['Date', withToJson(new Date('1980-05-01'), () => '1980-05-01')],
+  ['Uint8Array', withToJson(Uint8Array.of(1), () => '***')],
+])('a subclass of %s replays as the result of its toJSON', (_, part) => {
+  for (const value of [part, { part }, new Row(part), entity({ part }, { hash: Exclude() })]) {
+    expect(JSON.stringify(replayOf(value))).toBe(JSON.stringify(value))
+    expect(inspect(replayOf(value), { depth: null })).not.toContain('secret')
+  }
+})
+
+test('a subclass keeps its built-in type if its JSON shows the same data', () => {
+  const [at, user] = [new Date(0), decorated(Exclude())]
+  const copies = withToJson([at], () => [at.toJSON()])
+  const unloaded = withToJson(new Set([1]), () => expect.unreachable('not loaded'))
+  const zoned = [new ZonedDate(0), withToJson(new Date(0), () => new ZonedDate(0).toJSON())]
+  const replay = replayOf([inSubclass([at], { count: 1 }), copies, unloaded, zoned])
+  expect(replay).toStrictEqual([[at], [at], new Set([1]), [at, at]])
+  const users = withToJson([Object.assign(user, { id: 7 })], () => [{ ...user }])
+  expect(instanceToPlain(replayOf(users))).toEqual([{ id: 7, at }])
+})
+
+test('a subclass of a built-in type is refused if neither its JSON nor its contents replay alike', () => {
+  const user = decorated(Exclude())
+  const page = withToJson([user], () => ({ items: [{ ...user }] }))
+  expect(() => encodeStoredValue(page)).toThrow('whose toJSON could show the hidden fields')
+  const tags = withToJson(new Set(['a']), () => ['a'])
+  const counted = exposedGetter(tags, (set) => Object(set).size)
+  expect(() => encodeStoredValue(counted)).toThrow('uses something that a replay lacks')
+})
+
 test('storing an instance calls no function in its fields', () => {
   const cancel = vi.fn<() => void>()
   const handlers = Object.assign(Object.create(null), { cancel })

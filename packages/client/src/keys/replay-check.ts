@@ -3,6 +3,7 @@
 import { isDeepStrictEqual, types } from 'node:util'
 import { decodePayload, encodePayload } from '@verdict/protocol'
 import { hasPrivateFields } from '@verdict/protocol/internal'
+import { hasCustomJson, isBuiltIn } from './built-ins.ts'
 import { keepsClass, lostPrototypesOf, restoreClasses, rulesFor } from './class-marks.ts'
 import { describeClass, hasToJson, orElse, prototypesOf } from './classes.ts'
 import { asJson, fitsPayload } from './json.ts'
@@ -54,8 +55,8 @@ function runsCode(instance: object): boolean {
 /** Whether the copy of an object has all its fields and methods. The objects in those fields are not examined. */
 function isCopiedExactly(part: object): boolean {
   if (!fitsPayload(part) || !contentsOf(part).every(fitsPayload)) return false
-  const isBuiltIn = [Array.isArray, types.isSet, types.isMap, types.isDate, types.isUint8Array].some((is) => is(part))
-  if (isBuiltIn || readTemporal(part) !== undefined) return true
+  if (isBuiltIn(part)) return !hasCustomJson(part)
+  if (readTemporal(part) !== undefined) return true
   const losesMethods = lostPrototypesOf(part).some((prototype) => Reflect.ownKeys(prototype).length > 1)
   if (losesMethods) return false
   return Reflect.ownKeys(part).length === Object.keys(part).length && !hasPrivateFields(part)
