@@ -298,12 +298,45 @@ export const refusalMutants: readonly Mutant[] = [
   {
     fault: 'the check of a readOnly operation takes the read view',
     package: 'postgres',
-    code: 'if (!this.#sql.hasReadView) return false // the query would take one',
+    code: 'if (!this.#sql.hasReadView) return this.#sql.wrote // the query would take one',
     replacement: '',
     caughtBy: [
       inFile(
         'test/processes/libraries/read-only-operations',
         'on PostgreSQL > a read-only operation without a query keeps the read view open',
+      ),
+    ],
+  },
+  {
+    fault: 'a readOnly operation truncates a table',
+    package: 'postgres',
+    code: 'then age(pg_class.xmin) <= 0',
+    replacement: 'then false',
+    caughtBy: [
+      inFile('test/processes/libraries/read-only-operations', 'statements on PostgreSQL > a lasting write is refused'),
+    ],
+  },
+  {
+    fault: 'a readOnly operation writes under an idempotency key',
+    package: 'participant',
+    code: 'this.#checksWrites = this.#hasClaimedKey',
+    replacement: '',
+    caughtBy: [
+      inFile(
+        'test/processes/libraries/read-only-operations',
+        'on PostgreSQL > a write is refused under an idempotency key',
+      ),
+    ],
+  },
+  {
+    fault: "a readOnly operation is refused for the callback's write",
+    package: 'client',
+    code: 'known?.branch?.noteUse()',
+    replacement: '',
+    caughtBy: [
+      inFile(
+        'test/processes/libraries/read-only-operations',
+        'statements on PostgreSQL > the callback may write under an idempotency key',
       ),
     ],
   },

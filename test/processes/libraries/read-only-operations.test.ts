@@ -138,6 +138,16 @@ describe.each(Object.entries(stores))('on %s', (kind, createStore) => {
     expect(await outcomeOf(['has', 'lock', 'has'], options)).toEqual(['committed', false])
   })
 
+  test.for(['read committed', 'serializable'])('a write is refused under an idempotency key: %s', async (level) => {
+    const options = () => ({
+      idempotencyKey: `key-${lastId}`,
+      ...(level === 'serializable' && { isolationLevel: level }),
+    })
+    for (const calls of [['wrong'], ['has', 'hidden']] as const)
+      expect(await outcomeOf(calls, options()), calls.join()).toEqual(refused)
+    expect(await outcomeOf(['has', 'lock', 'add', 'has'], options())).toEqual(['committed', true])
+  })
+
   test('other operations of the branch may write, before and afterwards', async () => {
     for (const calls of [
       ['has', 'add'],
@@ -162,5 +172,71 @@ describe.each(Object.entries(stores))('on %s', (kind, createStore) => {
       { idempotencyKey: 'order-1' },
     )
     await expect.poll(async () => (await verdict.transaction((tx) => tx.on<Stock>(name).has(id))).value).toBe(true)
+  })
+})
+
+describe('statements on PostgreSQL', () => {
+  interface Reports {
+    readonly name: 'reports'
+    readonly operations: { readonly read: OperationContract<readonly string[], unknown> }
+  }
+  let pool: pg.Pool
+  let verdict: RunningService
+
+  async function run(texts: readonly string[]): Promise<void> {
+    const client = await pool.connect()
+    try {
+      for (const text of texts) await client.query(text)
+    } finally {
+      client.release()
+    }
+  }
+
+  beforeAll(async () => {
+    const { url } = running.use(await startPostgres())
+    const onConnect = (client: pg.ClientBase) => client.query('create temp table scratch (id int primary key)')
+    pool = running.adopt(new pg.Pool({ connectionString: url, onConnect }), (one) => one.end())
+    await pool.query('create table item as select 1 as id; create table note (id int); create sequence number')
+    const operations = { read: { input: z.array(z.string()), readOnly: true, run } }
+    const options = { name: 'reports', database: pool, operations, callers: ['reports'], signals: [] } as ServiceOptions
+    verdict = running.use(await startService(options))
+  }, 120_000)
+
+  const read = (...texts: readonly string[]): Promise<unknown> =>
+    verdict.transaction((tx) => tx.on<Reports>('reports').read(texts), { wait: 'applied' })
+
+  test.for([
+    'truncate item',
+    'do $$ begin truncate item; exception when no_data_found then null; end $$',
+    'create table copy as select 1',
+    'alter table item add price int',
+    'drop table item',
+  ])('a lasting write is refused: %s', async (text) => {
+    await expect(read(text)).rejects.toThrow('is declared readOnly, but has changed data')
+    expect((await pool.query("select *, to_regclass('copy') as copy from item")).rows).toEqual([{ id: 1, copy: null }])
+  })
+
+  test.for([
+    ['lock table item', 'select from item'],
+    ["select nextval('number')", 'select from item for update', 'table pg_sequences'],
+    ['insert into scratch values (1)'],
+    ['begin', 'create temp table totals (id int) on commit drop', 'insert into totals values (1)', 'commit'],
+    ['begin', 'insert into note values (1)', 'rollback'],
+  ])('what changes no lasting table is accepted: %j', async (texts) => {
+    await expect(read(...texts)).resolves.toMatchObject({ outcome: 'committed' })
+  })
+
+  test('the callback may write under an idempotency key, before, during and after the call', async () => {
+    const write = (): Promise<unknown> => pool.query('insert into note values (2)')
+    const orders: readonly ((call: () => Promise<unknown>) => Promise<unknown>)[] = [
+      (call) => write().then(call),
+      (call) => Promise.all([call(), write()]),
+      (call) => call().then(write),
+    ]
+    for (const [n, order] of orders.entries()) {
+      const options = { idempotencyKey: `note-${n}`, wait: 'applied' } as const
+      await verdict.transaction((tx) => order(() => tx.on<Reports>('reports').read(['select 1', 'select 2'])), options)
+    }
+    expect((await pool.query('select from note where id = 2')).rowCount).toBe(3)
   })
 })
