@@ -421,13 +421,13 @@ test('a subclass keeps its built-in type if its JSON shows the same data', () =>
   const zoned = [new ZonedDate(0), withToJson(new Date(0), () => new ZonedDate(0).toJSON())]
   const replay = replayOf([inSubclass([at], { count: 1 }), copies, unloaded, zoned])
   expect(replay).toStrictEqual([[at], [at], new Set([1]), [at, at]])
-  const users = withToJson([Object.assign(user, { id: 7 })], () => [{ ...user }])
+  const users = withToJson([Object.assign(user, { id: 7 })], () => [copyFields.toJSON.call(user)])
   expect(instanceToPlain(replayOf(users))).toEqual([{ id: 7, at }])
 })
 
 test('a subclass of a built-in type is refused if neither its JSON nor its contents replay alike', () => {
   const user = decorated(Exclude())
-  const page = withToJson([user], () => ({ items: [{ ...user }] }))
+  const page = withToJson([user], () => ({ items: [copyFields.toJSON.call(user)] }))
   expect(() => encodeStoredValue(page)).toThrow('whose toJSON could show the hidden fields')
   const tags = withToJson(new Set(['a']), () => ['a'])
   const counted = exposedGetter(tags, (set) => Object(set).size)

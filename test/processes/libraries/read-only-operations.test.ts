@@ -194,7 +194,7 @@ describe('statements on PostgreSQL', () => {
 
   beforeAll(async () => {
     const { url } = running.use(await startPostgres())
-    const onConnect = (client: pg.ClientBase) => client.query('create temp table scratch (id int primary key)')
+    const onConnect = (client: pg.ClientBase): unknown => client.query('create temp table scratch (id int primary key)')
     pool = running.adopt(new pg.Pool({ connectionString: url, onConnect }), (one) => one.end())
     await pool.query('create table item as select 1 as id; create table note (id int); create sequence number')
     const operations = { read: { input: z.array(z.string()), readOnly: true, run } }
