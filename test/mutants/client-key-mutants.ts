@@ -77,12 +77,7 @@ export const clientKeyMutants: readonly Mutant[] = [
     replacement: 'const othersMayLock',
     caughtBy: [inHistories],
   },
-  replay(
-    'an instance with toJSON loses its class',
-    'hasToJson(value) && !keepsClass(value)',
-    'hasToJson(value)',
-    'has the JSON of its toJSON',
-  ),
+  replay('an instance with toJSON loses its class', ': !keepsClass(value))', ': true)', 'has the JSON of its toJSON'),
   replay(
     'an instance is not compared with its copy',
     'return chooseCopyOfInstance(',

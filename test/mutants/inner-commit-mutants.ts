@@ -216,8 +216,8 @@ export const innerCommitMutants: readonly Mutant[] = [
   ),
   rule(
     'the row of the marker counts as changed data',
-    "tgname = 'verdict_marker')",
-    'false)',
+    " or relname = 'marker' and relnamespace = to_regnamespace('verdict')",
+    '',
     'marker',
     'whose function writes nothing',
   ),
