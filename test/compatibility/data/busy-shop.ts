@@ -1,12 +1,16 @@
 // The README's two services under constant load, with instances that can be replaced by those of another release.
 import { expect } from 'vitest'
-import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { type Database, startDatabases } from '../../../infra/servers/fixture.ts'
 import { Process } from '../../../infra/servers/process.ts'
-import { query } from '../../../infra/servers/query.ts'
 import type { Release } from '../../hosts/release.ts'
 
 const names = ['stock', 'orders'] as const
 type ServiceName = (typeof names)[number]
+
+// Without a key, an order that runs twice leaves two rows.
+const schema = `create table book (id int);
+  create table notice (id int, writer text, runner text); create table closed ();
+  create table prize (draw int, id int); create index on prize (draw)`
 
 const customers = 4
 /** Ends the load even if the test hangs. */
@@ -20,7 +24,7 @@ interface ShopOptions {
 }
 
 export class BusyShop {
-  readonly #postgres: PostgresServer
+  readonly #databases: Record<ServiceName, Database>
   readonly #options: ShopOptions
   readonly #end: AsyncDisposableStack
   readonly #instances = new Map<ServiceName, Process>()
@@ -34,21 +38,14 @@ export class BusyShop {
   #lastId = 0
 
   static async start(release: Release, options: ShopOptions, end: AsyncDisposableStack): Promise<BusyShop> {
-    const shop = new BusyShop(end.use(await startPostgres()), options, end)
-    for (const name of names) {
-      await query(shop.#postgres, `create database ${name}`)
-      // Without a key, an order that runs twice leaves two rows.
-      await shop.query(name, 'create table book (id int)')
-      await shop.query(name, 'create table notice (id int, writer text, runner text); create table closed ()')
-      await shop.query(name, 'create table prize (draw int, id int); create index on prize (draw)')
-      await shop.#startInstance(name, release)
-    }
+    const shop = new BusyShop(await startDatabases(end, names, { schema }), options, end)
+    for (const name of names) await shop.#startInstance(name, release)
     end.defer(() => shop.#stopLoad())
     return shop
   }
 
-  private constructor(postgres: PostgresServer, options: ShopOptions, end: AsyncDisposableStack) {
-    this.#postgres = postgres
+  private constructor(databases: Record<ServiceName, Database>, options: ShopOptions, end: AsyncDisposableStack) {
+    this.#databases = databases
     this.#options = options
     this.#end = end
   }
@@ -82,13 +79,13 @@ export class BusyShop {
   async audit(): Promise<void> {
     await this.#stopLoad()
     expect(this.#failures).toEqual([])
-    await expect.poll(() => query(this.#postgres, 'select gid from pg_prepared_xacts')).toEqual([])
+    await expect.poll(() => this.#databases.orders.prepared()).toEqual([])
     const orders = Array.from({ length: this.#lastId }, (_, index) => ({ id: index + 1 }))
     for (const name of names) expect(await this.query(name, 'select id from book order by id')).toEqual(orders)
   }
 
   query<Row extends object>(name: ServiceName, text: string): Promise<readonly Row[]> {
-    return query<Row>(this.#databaseOf(name), text)
+    return this.#databases[name].query<Row>(text)
   }
 
   /** Sends an order, which may be a repeat, and returns the body of the response. */
@@ -119,18 +116,11 @@ export class BusyShop {
 
   async #startInstance(name: ServiceName, release: Release): Promise<void> {
     const { programs, addresses } = this.#options
-    const env = { ...release.env, DATABASE_URL: this.#databaseOf(name).url, VERDICT_NATS_URL: addresses[name] }
-    const program = new Process({
-      command: [...release.program(`${programs}-${name}`), 'stock'],
-      environment: env,
-    }).spawn()
-    this.#end.defer(() => program.kill())
-    const line = await program.line(/^listening/)
+    const env = { ...release.env, DATABASE_URL: this.#databases[name].url, VERDICT_NATS_URL: addresses[name] }
+    const command = [...release.program(`${programs}-${name}`), 'stock']
+    const program = this.#end.use(new Process({ command, environment: env }))
+    const line = await program.spawn().line(/^listening/)
     this.#instances.set(name, program)
     if (name === 'orders') this.#port = line.replace('listening on ', '')
-  }
-
-  #databaseOf(name: ServiceName): { readonly url: string } {
-    return { url: this.#postgres.url.replace(/[^/]*$/, name) }
   }
 }

@@ -36,7 +36,9 @@ async function hold(shop: Shop, service: ServiceName, statement: RegExp): Promis
   return await held.promise
 }
 
-/** What can happen to an instance. Its statement arrives only in the first step, which leaves a branch without a vote. */
+/**
+ * What can happen to an instance. Its statement arrives only in the first step, which leaves a branch without a vote.
+ */
 const mishaps = {
   async 'is killed'({ instance, release }: Held, fate: Fate): Promise<void> {
     await instance.kill()

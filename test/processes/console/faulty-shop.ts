@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { connect, isTransactionAborted, type Verdict } from '@verdict/client'
 import { expect, vi } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
+import { type Database, startDatabases } from '../../../infra/servers/fixture.ts'
 import { memoryFolder } from '../../../infra/servers/memory-folder.ts'
-import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import type { PostgresServer } from '../../../infra/servers/postgres.ts'
 import { cleanEnvironment, ended, Guard, lineOf, type Process, startOptions } from '../../../infra/servers/process.ts'
-import { query } from '../../../infra/servers/query.ts'
 import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { startConsole } from './console-process.ts'
@@ -49,7 +49,7 @@ export interface FaultyShop {
   orderEvery(pauseMs?: number): void
   /** `invoices` and `archive` each have a server of their own. */
   serverOf(service: ServiceName): PostgresServer
-  databaseOf(service: ServiceName): { readonly url: string }
+  databaseOf(service: ServiceName): Database
   processOf(service: ServiceName): ChildProcess
   start(service: ServiceName): Promise<void>
   /** Replaces the permissions that are withdrawn from a user. */
@@ -69,25 +69,20 @@ export async function startFaultyShop(stack: AsyncDisposableStack): Promise<Faul
   const replicas = ['n1', 'n2', 'n3'].map((name) =>
     stack.use(replicaInGroup(folder, name, { VERDICT_NATS_URL: login(`main-${name}`) })),
   )
-  const [server, invoices, archive, consoleLink] = await Promise.all([
-    startPostgres().then((started) => stack.use(started)),
-    startPostgres().then((started) => stack.use(started)),
-    startPostgres().then((started) => stack.use(started)),
+  const schema = 'create table sale (); create table counter as select 0 as sales'
+  const sharing = services.filter((name) => name !== 'invoices' && name !== 'archive')
+  const [shared, invoices, archive, consoleLink] = await Promise.all([
+    startDatabases(stack, sharing, { schema }),
+    startDatabases(stack, ['invoices'], { schema }),
+    startDatabases(stack, ['archive'], { schema }),
     startConsole(stack, { VERDICT_NATS_URL: login('ops'), VERDICT_OWNER: 'ops' }),
     ...replicas.map((replica) => replica.start()),
   ])
-  const ownServers: Partial<Record<ServiceName, PostgresServer>> = { invoices, archive }
-  const serverOf = (service: ServiceName): PostgresServer => ownServers[service] ?? server
-  const databaseOf = (service: ServiceName) => ({ url: serverOf(service).url.replace(/postgres$/, service) })
-  const create = async (service: ServiceName): Promise<void> => {
-    await query(serverOf(service), `create database ${service}`)
-    await query(databaseOf(service), 'create table sale (); create table counter as select 0 as sales')
-  }
-  await Promise.all(services.map(create))
+  const databases = { ...shared, ...invoices, ...archive }
 
   const processes = new Map<ServiceName, ChildProcess>()
   const start = async (...started: readonly ServiceName[]): Promise<void> => {
-    const addresses = started.map((name) => ({ name, database: databaseOf(name).url, servers: login(name) }))
+    const addresses = started.map((name) => ({ name, database: databases[name].url, servers: login(name) }))
     const child = await startServices(stack, addresses)
     for (const name of started) processes.set(name, child)
   }
@@ -104,11 +99,11 @@ export async function startFaultyShop(stack: AsyncDisposableStack): Promise<Faul
     operatorUrl: login('ops'),
     consoleLink,
     replicas,
-    serverOf,
+    serverOf: (service) => databases[service].server,
     checkout,
     reports,
     ...placeOrders(stack, checkout),
-    databaseOf,
+    databaseOf: (service) => databases[service],
     processOf: (service) => processes.get(service) ?? expect.fail(`${service} was not started`),
     start,
     withdraw(user, test) {

@@ -4,10 +4,9 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { startDatabases } from '../../../infra/servers/fixture.ts'
 import { freePort } from '../../../infra/servers/port.ts'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { nodeCommand, Process } from '../../../infra/servers/process.ts'
-import { query } from '../../../infra/servers/query.ts'
 import { verdictProgram } from './console-process.ts'
 
 /** Starts `verdict dev`, which ends with `stack`, and returns the addresses of NATS and of the console. */
@@ -21,7 +20,8 @@ export async function startDev(stack: AsyncDisposableStack, replicas = 1): Promi
 
 /** Starts the services of `readme-service.ts`, orders each item, and returns the link to the console. */
 export async function orderInReadmeShop(stack: AsyncDisposableStack, items: readonly string[]): Promise<string> {
-  const database = stack.use(await startPostgres())
+  const names = ['stock', 'orders'] as const
+  const databases = await startDatabases(stack, names)
   const dev = await startDev(stack)
   const ports = { stock: await freePort(), orders: await freePort() }
   const shared = {
@@ -31,9 +31,8 @@ export async function orderInReadmeShop(stack: AsyncDisposableStack, items: read
     MAILER_URL: await startPlainServer(stack),
   }
   const command = nodeCommand(join(import.meta.dirname, 'readme-service.ts'))
-  for (const [name, port] of Object.entries(ports)) {
-    await query(database, `create database ${name}`)
-    const own = { NAME: name, PORT: String(port), DATABASE_URL: database.url.replace(/postgres$/, name) }
+  for (const name of names) {
+    const own = { NAME: name, PORT: String(ports[name]), DATABASE_URL: databases[name].url }
     await stack.use(new Process({ command, environment: { ...shared, ...own }, ready: /^listening/ })).start()
   }
   for (const sku of items) {

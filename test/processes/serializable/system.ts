@@ -5,12 +5,9 @@ import type { Transaction, TransactionOptions } from '@verdict/client'
 import { createConnection } from 'mysql2/promise'
 import pg from 'pg'
 import { Cluster } from '../../../infra/servers/cluster.ts'
-import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
-import { nodeCommand, Process } from '../../../infra/servers/process.ts'
-import { query as queryPostgres } from '../../../infra/servers/query.ts'
+import { type Database, Fixture, startDatabase } from '../../../infra/servers/fixture.ts'
+import { nodeCommand, type Process } from '../../../infra/servers/process.ts'
 import { comesTrue, until } from '../../../infra/servers/until.ts'
-import { openDatabase } from '../races/database.ts'
 import { findAnomalies, type Step } from './checker.ts'
 import { type Caller, type Peer, startCallers } from './list-services.ts'
 import { listCount, parseList, runStep, schema } from './lists.ts'
@@ -56,17 +53,14 @@ export class System {
   static async start(end: AsyncDisposableStack, names: readonly Name[]): Promise<System> {
     const cluster = end.use(await Cluster.create(['a']))
     const starting = cluster.start()
+    const fixture = new Fixture(end, cluster, {})
     const startOne = async (name: Name): Promise<Service> => {
       const store = await startStore(name, cluster.folder, end)
       await starting
       const command = [...nodeCommand(join(import.meta.dirname, 'service.ts')), name, store.address] as const
-      const environment = { VERDICT_NATS_URL: await cluster.addressFor(name) }
-      const newInstance = (): Process => new Process({ name, command, environment, ready: /^ready$/ })
-      const instances = Array.from({ length: name === 'lmdb' ? 1 : 2 }, newInstance)
-      for (const instance of instances) {
-        end.defer(() => instance.kill())
-        await instance.start()
-      }
+      const create = (): Promise<Process> => fixture.createInstance(name, { command, ready: /^ready$/ })
+      const instances = await Promise.all(Array.from({ length: name === 'lmdb' ? 1 : 2 }, create))
+      for (const instance of instances) await instance.start()
       return { name, instances, ...store }
     }
     const services = await Promise.all(names.map(startOne))
@@ -192,32 +186,18 @@ async function openSession(url: string) {
 
 async function startStore(name: Name, folder: string, end: AsyncDisposableStack): Promise<Store> {
   if (name === 'lmdb') return { address: join(folder, 'lmdb'), faults: [] }
-  const store = await (name.startsWith('postgres') ? startPostgresStore(end) : startMysqlStore(name, end))
-  await using database = openDatabase(store.address)
-  for (const text of schema) await database.query(text)
-  return store
+  const kind = name === 'mysql' ? 'MySQL' : name === 'mariadb' ? 'MariaDB' : 'PostgreSQL'
+  const options = { schema: schema.join(';'), settings: { enable_seqscan: 'off' }, isReadCommitted: true }
+  const database = await startDatabase(end, { kind, ...options })
+  const failOvers = kind === 'PostgreSQL' ? [() => failOver(database)] : []
+  return { address: database.url, faults: [database.restart, ...failOvers] }
 }
 
-async function startPostgresStore(end: AsyncDisposableStack): Promise<Store> {
-  const server = end.use(await startPostgres({ settings: { enable_seqscan: 'off' } }))
-  const crash = (): Promise<void> => server.kill().then(() => server.restart())
-  /** Restarts the server as a standby, and promotes it. */
-  const failOver = async (): Promise<void> => {
-    await queryPostgres(server, `copy (select) to '${server.data}/standby.signal'`)
-    await server.kill()
-    const restarted = server.restart()
-    await until(() => queryPostgres(server, 'select pg_promote()').then(Boolean, () => false))
-    await restarted
-  }
-  return { address: server.url, faults: [crash, failOver] }
-}
-
-async function startMysqlStore(name: Name, end: AsyncDisposableStack): Promise<Store> {
-  const programs = name === 'mysql' ? mysqlPrograms() : mariaDbPrograms()
-  if (programs === undefined) throw new Error(`${name} is not installed: see infra/servers/README.md.`)
-  const settings = [...programs.settings, '--transaction-isolation=READ-COMMITTED']
-  const server = end.use(await startMysql({ ...programs, settings }))
-  await using session = await openSession(server.url)
-  await session.query('create database lists')
-  return { address: `${server.url}/lists`, faults: [() => server.kill().then(() => server.restart())] }
+/** Restarts a PostgreSQL server as a standby, and promotes it. */
+async function failOver({ server, query }: Database): Promise<void> {
+  await query(`copy (select) to '${server.data}/standby.signal'`)
+  await server.kill()
+  const restarted = server.restart()
+  await until(() => query('select pg_promote()').then(Boolean, () => false))
+  await restarted
 }

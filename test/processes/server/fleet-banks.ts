@@ -1,9 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import type { Cluster } from '../../../infra/servers/cluster.ts'
-import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
-import { nodeCommand, Process } from '../../../infra/servers/process.ts'
-import { query } from '../../../infra/servers/query.ts'
+import { Fixture, startDatabases } from '../../../infra/servers/fixture.ts'
+import { nodeCommand, type Process } from '../../../infra/servers/process.ts'
 import { until } from '../../../infra/servers/until.ts'
 
 const banks = ['north', 'south'] as const
@@ -29,9 +28,7 @@ interface Result {
 }
 
 /** Two services on PostgreSQL, and one caller for each kind of transaction, which moves cents from one to the other. */
-export class Banks implements AsyncDisposable {
-  readonly #cluster: Cluster
-  readonly #database: PostgresServer
+export class Banks extends Fixture implements AsyncDisposable {
   readonly #results: Result[] = []
   #services: readonly Process[] = []
   #northPort = 0
@@ -39,19 +36,10 @@ export class Banks implements AsyncDisposable {
   #isLoaded = true
   #begun = 0
 
-  private constructor(cluster: Cluster, database: PostgresServer) {
-    this.#cluster = cluster
-    this.#database = database
-  }
-
   /** Creates the databases. The services start with `deploy`. */
   static async create(cluster: Cluster): Promise<Banks> {
-    const made = new Banks(cluster, await startPostgres())
-    for (const bank of banks) {
-      await query(made.#database, `create database ${bank}`)
-      await query(made.#databaseOf(bank), schema)
-    }
-    return made
+    const end = new AsyncDisposableStack()
+    return new Banks(end, cluster, await startDatabases(end, banks, { schema }))
   }
 
   /** Starts an instance of each service with a new token, directs the load to them, and stops the earlier instances. */
@@ -73,7 +61,7 @@ export class Banks implements AsyncDisposable {
       this.#results.filter((each) => each.kind === kind && each.code === 'committed' && Number(each.transfer) > begun)
         .length >= 2
     await until(() => kinds.every(hasCommitted), 60_000).catch((cause: unknown) => {
-      throw new Error(`Commits have stopped: ${JSON.stringify(this.#results.slice(-6))}\n${this.#cluster.logs}`, {
+      throw new Error(`Commits have stopped: ${JSON.stringify(this.#results.slice(-6))}\n${this.cluster.logs}`, {
         cause,
       })
     })
@@ -91,7 +79,7 @@ export class Banks implements AsyncDisposable {
   /** Pauses the load, and runs `meanwhile` when no branch is prepared. */
   async whileSettled(meanwhile: () => Promise<void>): Promise<void> {
     await this.#stopLoad()
-    await until(async () => (await query(this.#database, 'select gid from pg_prepared_xacts')).length === 0)
+    await until(async () => (await this.database('north').prepared()).length === 0)
     await meanwhile()
     this.#isLoaded = true
     if (this.#services.length > 0) this.#callers = kinds.map((kind) => this.#call(kind))
@@ -106,9 +94,9 @@ export class Banks implements AsyncDisposable {
   /** Ends the load, and compares both databases with each other and with the outcomes that the callers received. */
   async expectBalancedBooks(): Promise<void> {
     await this.#stopLoad()
-    await until(async () => (await query(this.#database, 'select gid from pg_prepared_xacts')).length === 0, 60_000)
+    await until(async () => (await this.database('north').prepared()).length === 0, 60_000)
     const transfersOf = async (bank: string): Promise<string[]> =>
-      (await query(this.#databaseOf(bank), 'select transfer from entry order by transfer::integer')).map((row) =>
+      (await this.database(bank).query('select transfer from entry order by transfer::integer')).map((row) =>
         String(row['transfer']),
       )
     const booked = await transfersOf('north')
@@ -117,7 +105,7 @@ export class Banks implements AsyncDisposable {
       .filter(({ code, transfer }) => code === 'committed' || (code === 'in-doubt' && booked.includes(transfer)))
       .map(({ transfer }) => transfer)
     expect(booked).toEqual(committed.toSorted((one, other) => Number(one) - Number(other)))
-    const sums = banks.map((bank) => query(this.#databaseOf(bank), 'select sum(cents)::integer from account'))
+    const sums = banks.map((bank) => this.database(bank).query('select sum(cents)::integer from account'))
     expect((await Promise.all(sums)).flat()).toEqual([{ sum: -booked.length }, { sum: booked.length }])
   }
 
@@ -125,7 +113,7 @@ export class Banks implements AsyncDisposable {
     this.#isLoaded = false
     await Promise.all(this.#services.map((service) => service.kill()))
     await Promise.allSettled(this.#callers)
-    await this.#database[Symbol.asyncDispose]()
+    await this.end.disposeAsync()
   }
 
   async #stopLoad(): Promise<void> {
@@ -134,12 +122,10 @@ export class Banks implements AsyncDisposable {
   }
 
   async #start(bank: string, settings: Readonly<Record<string, string>>): Promise<Process> {
-    const own = { BANK: bank, DATABASE_URL: this.#databaseOf(bank).url, ...settings }
-    const service = new Process({
-      name: bank,
+    const service = await this.createInstance(bank, {
       command: nodeCommand('test/processes/server/fleet-bank.ts'),
-      environment: { ...own, VERDICT_NATS_URL: await this.#cluster.addressFor(bank) },
-      logFolder: this.#cluster.folder,
+      environment: { BANK: bank, VERDICT_NATS_URL: await this.cluster.addressFor(bank), ...settings },
+      logFolder: this.cluster.folder,
     })
     this.#services = [...this.#services, service]
     await service.start()
@@ -158,9 +144,5 @@ export class Banks implements AsyncDisposable {
       this.#results.push({ transfer, kind, ...result })
       await sleep(pauseMs)
     }
-  }
-
-  #databaseOf(bank: string): { readonly url: string } {
-    return { url: this.#database.url.replace(/postgres$/, bank) }
   }
 }
