@@ -313,7 +313,10 @@ export const refusalMutants: readonly Mutant[] = [
     code: 'then age(pg_class.xmin) <= 0',
     replacement: 'then false',
     caughtBy: [
-      inFile('test/processes/libraries/read-only-operations', 'statements on PostgreSQL > a lasting write is refused'),
+      inFile(
+        'test/processes/libraries/read-only-operations',
+        'statements on PostgreSQL > a lasting write is refused: truncate item',
+      ),
     ],
   },
   {
@@ -324,7 +327,7 @@ export const refusalMutants: readonly Mutant[] = [
     caughtBy: [
       inFile(
         'test/processes/libraries/read-only-operations',
-        'on PostgreSQL > a write is refused under an idempotency key',
+        'on PostgreSQL > a write is refused under an idempotency key: read committed',
       ),
     ],
   },
@@ -336,7 +339,7 @@ export const refusalMutants: readonly Mutant[] = [
     caughtBy: [
       inFile(
         'test/processes/libraries/read-only-operations',
-        'statements on PostgreSQL > the callback may write under an idempotency key',
+        'statements on PostgreSQL > the callback may write under an idempotency key, before, during and after the call',
       ),
     ],
   },
