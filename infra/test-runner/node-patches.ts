@@ -23,7 +23,7 @@ export const nodePatches: Readonly<Record<string, readonly string[]>> = {
   'packages/participant/src/open-requests.ts': ['packages/participant/test/open-requests.'],
   'packages/runtime/src/nats/cancellable-attempt.ts': ['packages/runtime/test/following/cancellable-attempt.'],
   'packages/runtime/src/simulated/': ['packages/runtime/test/simulated/simulation.', 'packages/cli/test/console.'],
-  'packages/testing/src/crash-kit/tapped-participant.ts': ['packages/testing/test/crash-kit/crash-kit.'],
+  'packages/testing/src/crash-kit/tapped-operation.ts': ['packages/testing/test/crash-kit/crash-kit.'],
   'packages/testing/src/mock-agents.ts': ['packages/http/test/mocked-services.'],
 }
 

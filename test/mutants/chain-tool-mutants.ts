@@ -8,9 +8,18 @@ export const chainToolMutants: readonly Mutant[] = [
   {
     fault: 'the crash kit commits after a delegated call was refused',
     package: 'testing',
-    code: 'this.#refusal ??= result.reason',
+    code: 'calls.forbidCommit(message)',
     replacement: 'void 0',
-    caughtBy: [kit('a refusal of a stand-in aborts the transaction even if the operation catches it')],
+    caughtBy: [kit('crashTest > a missing stand-in is reported even if the operation catches the error')],
+  },
+  {
+    fault: 'the crash kit takes a call that the operation has deferred for a run of the example',
+    package: 'testing',
+    code: 'operation === test.call.operation && isJob === isDeferred(test)',
+    replacement: 'true',
+    caughtBy: [
+      test('testing/crash-kit/crash-kit', 'crashTest passes an operation that defers further calls (deferred: false)'),
+    ],
   },
   {
     fault: 'a delegated call leaves the trace of its transaction',

@@ -5,7 +5,7 @@ import { type Commit, decodePacket, namespace, ownerName, type TransactionId } f
 import { maxDelegatedInCommit } from '@verdict/protocol/internal'
 import { memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { expect, test } from 'vitest'
-import { overrideMembers } from '../../testing/src/crash-kit/tapped-participant.ts'
+import { overrideMembers } from '../../../test/crash-points/tapped-participant.ts'
 import { pictureOfNotes } from '../src/picture/notes.ts'
 import { drawSvg } from '../src/picture/svg.ts'
 import { drawText } from '../src/picture/text.ts'

@@ -1,8 +1,8 @@
 import { type Connection, createConnection } from 'mysql2/promise'
-import { crashTest } from 'verdict/testing'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 import { mariaDbPrograms } from '../../../infra/servers/mysql.ts'
 import { type MysqlDatabase, startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
+import { crashKits } from '../../../test/crash-points/crash-kits.ts'
 import { migrate } from '../src/loyalty.ts'
 import { defineLoyalty } from './participant.ts'
 
@@ -23,16 +23,20 @@ describe.skipIf(programs === undefined)('with MariaDB', () => {
     await server?.stop()
   })
 
-  test('an order earns its points once or not at all, wherever loyalty crashes', async () => {
-    const report = await crashTest({
-      define: () => defineLoyalty(server.url),
-      call: { operation: 'earn', input: { orderId: 'o1', member: 'anna', cents: 950 } },
-      reset: () => database.query('delete from earning; delete from member'),
-      state: async () => [
-        (await database.query('select * from member'))[0],
-        (await database.query('select * from earning'))[0],
-      ],
-    })
-    report.assert()
-  }, 120_000) // the service starts dozens of times, each time with new connections
+  test.each(crashKits)(
+    'an order earns its points once or not at all, wherever loyalty crashes ($name)',
+    async ({ kit }) => {
+      const report = await kit({
+        define: () => defineLoyalty(server.url),
+        call: { operation: 'earn', input: { orderId: 'o1', member: 'anna', cents: 950 } },
+        reset: () => database.query('delete from earning; delete from member'),
+        state: async () => [
+          (await database.query('select * from member'))[0],
+          (await database.query('select * from earning'))[0],
+        ],
+      })
+      report.assert()
+    },
+    120_000,
+  ) // the service starts dozens of times, each time with new connections
 })

@@ -14,4 +14,4 @@ test('a charge happens once or not at all, wherever payments crashes', async () 
     state: async () => [await database.query('select * from account'), await database.query('select * from payment')],
   })
   report.assert()
-}, 120_000) // the service starts dozens of times, each time with new connections
+}, 120_000) // the service starts several times, each time with new connections

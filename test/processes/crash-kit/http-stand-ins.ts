@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { joinHttp } from '@verdict/http'
 import { defineParticipant } from '@verdict/participant'
 import { crashTest, memoryDatabase, memoryResource, type SimulatedSession } from '@verdict/testing'
+import { crashAtEveryPoint } from '../../crash-points/crash-kits.ts'
 
 let networkRequests = 0
 const server = createServer((_, response) => response.end(String(++networkRequests)))
@@ -21,7 +22,8 @@ async function sell(_: null, { table }: SimulatedSession): Promise<void> {
 }
 
 let database = memoryDatabase()
-const report = await crashTest({
+const kit = process.argv[2] === 'crashTest' ? crashTest : crashAtEveryPoint
+const example: Parameters<typeof kit>[0] = {
   define: () => defineParticipant({ name: 'stock', resource: memoryResource(database), operations: { sell } }),
   call: { operation: 'sell', input: null },
   reset: () => {
@@ -29,6 +31,8 @@ const report = await crashTest({
   },
   state: () => database.values(),
   standIns: { ledger: { 'POST /entries': () => ({ id: 'é' }) } },
-})
+}
+const report = await kit(example)
+const missing = (await kit({ ...example, standIns: {} })).faults.map(({ sentence }) => sentence)
 const points = report.lines.map(({ point }) => point).filter((point) => point.includes('ledger'))
-process.stdout.write(JSON.stringify({ faults: report.faults, points, bodies: [...bodies], networkRequests }))
+process.stdout.write(JSON.stringify({ faults: report.faults, missing, points, bodies: [...bodies], networkRequests }))

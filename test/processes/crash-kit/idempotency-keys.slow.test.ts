@@ -9,8 +9,8 @@ import { type PostgresSession, postgres } from '@verdict/postgres'
 import type { Subscription, World } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { type CrashMoment, Probe } from '../../../packages/testing/src/crash-kit/probe.ts'
-import { overrideMembers, tapParticipant } from '../../../packages/testing/src/crash-kit/tapped-participant.ts'
+import { type CrashMoment, Probe } from '../../crash-points/probe.ts'
+import { overrideMembers, tapParticipant } from '../../crash-points/tapped-participant.ts'
 import { isAvailable, type ServerName, serverNames, startServer } from '../differential/database.ts'
 
 // The calling service crashes during a request with an idempotency key, and another instance gets the repeat.

@@ -5,7 +5,7 @@ import { decodePacket } from '@verdict/protocol'
 import { memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { expect, test } from 'vitest'
 import { until } from '../../../infra/servers/until.ts'
-import { overrideMembers } from '../../../packages/testing/src/crash-kit/tapped-participant.ts'
+import { overrideMembers } from '../../crash-points/tapped-participant.ts'
 import { picture, seenOf } from './picture.ts'
 import { Recorded } from './recorded.ts'
 

@@ -12,8 +12,6 @@ const unserializableCodes: ReadonlySet<string> = new Set(['bad-payload', 'payloa
 export interface Trial {
   readonly subject: Subject
   readonly budgetMs: number
-  /** State of the data after each of two resets. */
-  readonly before: readonly [unknown, unknown]
   readonly seen: Observation
 }
 
@@ -24,27 +22,29 @@ export interface Trials extends Trial {
 
 /** Returns the fault that prevents all crash points: the example fails without any crash. */
 export function checkTrial(trial: Trial): Fault | undefined {
-  const { subject, before, seen } = trial
-  if (!isDeepStrictEqual(before[0], before[1])) return faults.unsteady(subject, difference(before[0], before[1]))
+  const { subject, seen } = trial
   const fault = checkRuns(seen, trial) ?? checkRefusal(seen, trial) ?? checkValue(seen, subject)
   return fault ?? (seen.isLocked ? faults.locked(subject, 'With no crash at all') : undefined)
 }
 
 /** Returns the fault that prevents comparisons: the example leaves different data each time, or none. */
-export function checkTrials({ subject, before, seen, repeated }: Trials): Fault | undefined {
+export function checkTrials({ subject, seen, repeated }: Trials): Fault | undefined {
+  if (!isDeepStrictEqual(seen.before, repeated.before)) {
+    return faults.unsteady(subject, difference(seen.before, repeated.before))
+  }
   if (!isDeepStrictEqual(seen.state, repeated.state)) {
     return faults.varies(subject, difference(seen.state, repeated.state))
   }
-  return isDeepStrictEqual(seen.state, before[0]) ? faults.unseen(subject) : undefined
+  return isDeepStrictEqual(seen.state, seen.before) ? faults.unseen(subject) : undefined
 }
 
 /** Returns the baseline for the crash points. */
-export function baselineOf({ subject, budgetMs, before, seen, repeated }: Trials): Baseline {
-  const { state, called, again } = seen
+export function baselineOf({ subject, budgetMs, seen, repeated }: Trials): Baseline {
+  const { before, state, called, again } = seen
   return {
     subject,
     budgetMs,
-    before: before[0],
+    before,
     after: state,
     called: isDeepStrictEqual(called, repeated.called) ? called : undefined,
     second: again?.called.kind === 'value' ? again.state : undefined,
@@ -57,15 +57,15 @@ export function checkResult({ subject, seen, repeated }: Trials): Fault | undefi
   return faults.varies(subject, difference(seen.called, repeated.called))
 }
 
-function checkRefusal({ called, runs, state }: Observation, { subject, before }: Trial): Fault | undefined {
+function checkRefusal({ before, called, runs, state }: Observation, { subject }: Trial): Fault | undefined {
   if (runs.some(({ statements }) => statements.some(({ error }) => isMisuse(error)))) {
     return faults.ended(subject)
   }
   if (called === undefined || called.kind === 'value') return undefined
   const why = called.kind === 'refused' ? `${called.reason.code}, ${called.reason.message}` : called.kind
   if (called.kind === 'refused' && unserializableCodes.has(called.reason.code)) return faults.unplain(subject, why)
-  if (isDeepStrictEqual(state, before[0])) return faults.refused(subject, why)
-  return faults.left(subject, 'When it is refused', difference(before[0], state))
+  if (isDeepStrictEqual(state, before)) return faults.refused(subject, why)
+  return faults.left(subject, 'When it is refused', difference(before, state))
 }
 
 /** Returns a fault if the result arrives as another value than it was returned. */

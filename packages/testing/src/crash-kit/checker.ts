@@ -2,9 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import type { CrashPoint } from './crash-point.ts'
 import type { Fault } from './fault.ts'
 import { difference, faults, type Subject } from './fault-messages.ts'
-import type { Observation } from './observation.ts'
+import type { CallOutcome, Observation } from './observation.ts'
 import { unawaited } from './operation-run.ts'
-import type { CallOutcome } from './test-environment.ts'
 
 /** What the example does without a crash. */
 export interface Baseline {
@@ -64,8 +63,8 @@ function checkState(point: CrashPoint, seen: Observation, baseline: Baseline): F
     isSame && (seen.called === undefined || isDeepStrictEqual(seen.called, baseline.called ?? seen.called))
   if (isExpected) return undefined
   const found = isSame ? difference(baseline.called, seen.called) : difference(after, seen.state)
-  if (point.kind === 'failing') {
-    const text = seen.runs[0]?.statements[point.statement - 1]?.text ?? ''
+  if (point.kind === 'transaction' && point.fail !== undefined) {
+    const text = seen.runs[0]?.statements[point.fail - 1]?.text ?? ''
     return faults.swallowed(subject, point.when, text, found)
   }
   // Writes outside the transaction show after an abort. If nothing was left then, an earlier run has changed something

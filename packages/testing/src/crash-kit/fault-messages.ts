@@ -105,7 +105,7 @@ export const faults = {
 
   unsteady: ({ operation }: Subject, seen: string): Fault => ({
     ...fault('unsteady', seen),
-    sentence: `\`state\` returned different data after the second \`reset\` than after the first, before '${operation}' had run.`,
+    sentence: `\`state\` returned different data after the second \`reset\` than after the first, so the runs of '${operation}' cannot be compared.`,
     remedy: 'Make `reset` restore exactly the same data, and leave timestamps and generated names out of `state`.',
   }),
 }

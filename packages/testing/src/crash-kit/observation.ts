@@ -1,12 +1,20 @@
-import type { Outcome } from '@verdict/protocol'
+import { describeError, type Outcome, type Reason, reasonCodes } from '@verdict/protocol'
 import type { OperationRun } from './operation-run.ts'
-import type { CallOutcome } from './test-environment.ts'
+
+/** Result of a call. */
+export type CallOutcome =
+  | { readonly kind: 'value'; readonly value: unknown }
+  | { readonly kind: 'refused'; readonly reason: Reason }
+  /** There was no reply in time. `waitsFor` is the statement without a reply, if there is one. */
+  | { readonly kind: 'stuck'; readonly waitsFor: string | undefined }
 
 /** What the kit observed at one crash point. */
 export interface Observation {
+  /** State of the data after the reset. */
+  readonly before: unknown
   /** Runs of the operation in all processes, in order. */
   readonly runs: readonly OperationRun[]
-  /** Whether the crash point was reached: a call that only reads has no outcome to crash on. */
+  /** Whether the crash point was reached. */
   readonly isReached: boolean
   /** States of the data before there was an outcome. */
   readonly early: readonly unknown[]
@@ -23,4 +31,24 @@ export interface Observation {
   readonly again: { readonly called: CallOutcome; readonly state: unknown } | undefined
   /** Whether another run timed out waiting for a lock at the end. */
   readonly isLocked: boolean
+}
+
+/** The outcome of a call that has not returned in time. */
+export function stuckIn(runs: readonly OperationRun[]): CallOutcome {
+  const running = runs.findLast(({ end }) => end === undefined)
+  return { kind: 'stuck', waitsFor: running?.statements.find(({ hasEnded }) => !hasEnded)?.text }
+}
+
+/** What the last attempt of a deferred call has returned or thrown, which no caller receives. */
+export function deferredOutcome(runs: readonly OperationRun[]): CallOutcome | undefined {
+  const end = runs.at(-1)?.end
+  if (end === undefined) return undefined
+  if (!end.failed) return { kind: 'value', value: end.result }
+  const reason = { code: reasonCodes.operationFailed, message: describeError(end.result), retryable: false }
+  return { kind: 'refused', reason }
+}
+
+/** Whether a call failed because another transaction holds a lock. */
+export function wantedLock(called: CallOutcome): boolean {
+  return called.kind === 'stuck' || (called.kind === 'refused' && called.reason.code === reasonCodes.lockTimeout)
 }

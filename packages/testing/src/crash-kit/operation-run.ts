@@ -1,3 +1,6 @@
+import type { Refusal } from '@verdict/participant'
+import type { Operation } from '@verdict/protocol'
+
 /** One use of the session by an operation. */
 export interface Statement {
   readonly text: string
@@ -25,6 +28,30 @@ export interface OperationRun {
         readonly pending: readonly Statement[]
       }
     | undefined
+}
+
+/** A moment in a run of the operation. */
+export type OperationMoment =
+  | 'called'
+  | 'returned'
+  /** The statement that the tap makes fail is about to reject. */
+  | 'failing'
+  /** The statement has run, and the operation is about to get its reply. */
+  | `statement ${number}`
+  /** A call to another service is about to be sent, or its result has arrived. */
+  | `${'before' | 'after'} call ${number}`
+
+/** Records the runs of an operation, and interferes with them. */
+export interface Tap {
+  readonly runs: OperationRun[]
+  /** The statement, from 1, that fails in the first run instead of running. */
+  readonly fail: number | undefined
+  /** Whether a run is one of the example, and not of a call that it has made or deferred. */
+  watches(operation: string, isDeferred: boolean): boolean
+  /** The run waits for the result at each moment. */
+  reach(moment: OperationMoment): Promise<void>
+  /** Returns the refusal of a call that must not be sent. */
+  refuse(called: string, operation: Operation): Refusal | undefined
 }
 
 export function newRun(session: readonly string[]): OperationRun {

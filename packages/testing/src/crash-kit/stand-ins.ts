@@ -1,36 +1,84 @@
+import type { RequestListener } from 'node:http'
 import { readRequestHead } from '@verdict/context'
-import { Refusal } from '@verdict/participant'
-import { cutReason, decodePayload, describeError, encodePayload, type Payload, reasonCodes } from '@verdict/protocol'
-import { type DelegationRequest, type DelegationResult, httpOperation } from '@verdict/protocol/internal'
+import { type CallContext, defineParticipant, outside, Refusal } from '@verdict/participant'
+import { everyCaller } from '@verdict/participant/internal'
+import { describeError, type Operation, reasonCodes } from '@verdict/protocol'
+import { httpOperation } from '@verdict/protocol/internal'
+import type { ServedParticipant } from '../in-process.ts'
+import { memoryResource } from '../memory-resource.ts'
 import type { Example } from './example.ts'
 
-/** Returns the result of a delegated call from its stand-in. Never rejects. */
-export async function callStandIn(
-  standIns: Example['standIns'],
-  delegation: DelegationRequest,
-): Promise<DelegationResult> {
-  const { called, args } = delegation
-  const head = delegation.operation === httpOperation ? readRequestHead(Buffer.from(args)) : undefined
-  const name = head === undefined ? delegation.operation : `${head.method} ${head.target.replace(/\?.*/, '')}`
+/** The operation with which the stand-in for the `caller` makes the example call. */
+export const callExample = 'crash-kit-call'
+
+/** Returns the name of the stand-in for a call: the operation, or the method and the path of a request. */
+export function standInName({ name, args }: Operation): string {
+  const head = name === httpOperation ? readRequestHead(Buffer.from(args)) : undefined
+  return head === undefined ? name : requestName(head.method, head.target)
+}
+
+function requestName(method = '', target = ''): string {
+  return `${method} ${target.replace(/\?.*/, '')}`
+}
+
+/** Returns the refusal of a call that has no stand-in, or undefined if it has one. */
+export function refuseMissing(
+  { standIns }: Pick<Example, 'standIns'>,
+  called: string,
+  name: string,
+): Refusal | undefined {
+  if (standIns?.[called]?.[name] !== undefined) return undefined
+  const message = `The operation has called ${called}.${name}, which has no stand-in. Add one to the options of crashTest: standIns: { '${called}': { '${name}': () => … } }.`
+  return new Refusal(reasonCodes.unknownOperation, message)
+}
+
+/** Whether a service refuses its calls now. */
+export type Refuses = (service: string) => boolean
+
+interface StandIns extends Pick<Example, 'standIns'> {
+  readonly refuses: Refuses
+}
+
+/**
+ * Returns the result of a stand-in.
+ * @throws Refusal
+ */
+export async function callStandIn(all: StandIns, called: string, name: string, input?: unknown): Promise<unknown> {
+  if (all.refuses(called)) throw new Refusal('crash-kit', 'The crash kit has refused this call.')
   try {
-    const standIn = standIns?.[called]?.[name]
-    if (standIn === undefined) {
-      const message = `The operation has called ${called}.${name}, which has no stand-in. Add one to the options of crashTest: standIns: { '${called}': { '${name}': () => … } }.`
-      throw new Refusal(reasonCodes.unknownOperation, message)
-    }
-    const value = await standIn((head ? undefined : decodePayload(args, `The arguments of ${called}.${name}`)) as never)
-    return { kind: 'value', value: head ? jsonResponse(value) : encodePayload(value, `The value of ${called}.${name}`) }
+    return await outside(() => all.standIns?.[called]?.[name]?.(input as never))
   } catch (error) {
-    const { code, message, retryable, status } =
-      error instanceof Refusal
-        ? error
-        : new Refusal(reasonCodes.operationFailed, `The stand-in for ${called}.${name} failed: ${describeError(error)}`)
-    return { kind: 'refused', reason: cutReason({ code, message, retryable, ...(status && { status }) }) }
+    if (error instanceof Refusal) throw error
+    throw new Refusal(reasonCodes.operationFailed, `The stand-in for ${called}.${name} failed: ${describeError(error)}`)
   }
 }
 
-function jsonResponse(value: unknown): Payload {
-  const body = JSON.stringify(value ?? null)
-  const head = `HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}`
-  return Buffer.from(`${head}\r\nConnection: close\r\n\r\n${body}`) as Uint8Array as Payload
+/** Defines the services around the tested one: those that it calls, and its `caller`. */
+export function defineStandIns(example: Example, tested: string, refuses: Refuses): ServedParticipant[] {
+  const { standIns = {}, caller = tested, call } = example
+  const forward = (input: unknown, { on }: CallContext): unknown => on(tested)[call.operation]?.(input)
+  const services = new Set([...Object.keys(standIns), caller]).difference(new Set([tested]))
+  return Array.from(services, (service) => {
+    const answer = (name: string, input?: unknown): Promise<unknown> =>
+      callStandIn({ standIns, refuses }, service, name, input)
+    const { requests, operations = [] } = Object.groupBy(Object.keys(standIns[service] ?? {}), (name) =>
+      name.includes(' /') ? 'requests' : 'operations',
+    )
+    const answers = operations.map((name) => [name, (input: unknown) => answer(name, input)] as const)
+    return defineParticipant({
+      name: service,
+      resource: memoryResource(),
+      callers: everyCaller,
+      operations: { ...Object.fromEntries(answers), [callExample]: forward },
+      ...(requests && { http: { server: respondWith(answer), routes: ['* /*'] } }),
+    })
+  })
+}
+
+function respondWith(answer: (name: string) => Promise<unknown>): RequestListener {
+  return ({ method, url }, response) => {
+    answer(requestName(method, url))
+      .then((value) => response.setHeader('Content-Type', 'application/json').end(JSON.stringify(value ?? null)))
+      .catch((error: Error) => response.destroy(error))
+  }
 }

@@ -3,13 +3,13 @@ import { systemClock } from '@verdict/runtime'
 import {
   type CrashReport,
   type CrashTest,
-  crashTest,
   memoryDatabase,
   memoryResource,
   type SimulatedDatabase,
   type SimulatedSession,
 } from '@verdict/testing'
 import { z } from 'zod'
+import { type CrashKit } from '../../../../test/crash-points/crash-kits.ts'
 
 export interface Debit {
   readonly account: string
@@ -40,8 +40,9 @@ export async function onAnotherConnection(database: SimulatedDatabase, key: stri
 
 /** Runs a bank through the crash kit. `makeDebiting` is called for each process. */
 export function tryBank(
+  kit: CrashKit,
   makeDebiting: () => Debiting,
-  options: Partial<Pick<CrashTest<never>, 'accept' | 'budgetMs'>> = {},
+  options: Partial<Pick<CrashTest<never>, 'accept' | 'budgetMs' | 'state'>> = {},
 ): Promise<CrashReport> {
   let database = memoryDatabase()
   const define = () => {
@@ -57,7 +58,7 @@ export function tryBank(
       },
     })
   }
-  return crashTest({
+  return kit({
     define,
     call: { operation: 'debit', input: { account: 'anna', cents: 30 } },
     reset: () => {

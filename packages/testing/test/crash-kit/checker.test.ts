@@ -1,11 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { checkTrial } from '../../src/crash-kit/check-baseline.ts'
+import { checkTrials } from '../../src/crash-kit/check-baseline.ts'
 import { type Baseline, check } from '../../src/crash-kit/checker.ts'
-import { type CrashPoint, pointsOf } from '../../src/crash-kit/crash-point.ts'
+import { type CrashPoint, pointsOf, trial } from '../../src/crash-kit/crash-point.ts'
 import { causes, type Fault, type FaultKind } from '../../src/crash-kit/fault.ts'
-import type { Observation } from '../../src/crash-kit/observation.ts'
+import type { CallOutcome, Observation } from '../../src/crash-kit/observation.ts'
 import { newRun } from '../../src/crash-kit/operation-run.ts'
-import type { CallOutcome } from '../../src/crash-kit/test-environment.ts'
 
 const value = (left: number): CallOutcome => ({ kind: 'value', value: { left } })
 
@@ -18,7 +17,7 @@ const baseline: Baseline = {
   second: [40],
 }
 
-const points = pointsOf(['update', 'insert'])
+const points = pointsOf(['update', 'insert'], [])
 
 function pointOf(title: string): CrashPoint {
   const point = points.find((known) => known.title === title)
@@ -26,13 +25,14 @@ function pointOf(title: string): CrashPoint {
   return point
 }
 
-const voted = pointOf('crash after the vote; committed')
+const voted = trial
 const failing = pointOf('statement 1 fails (update)')
 const atOnce = pointOf('two at the same time')
 
 /** An observation of a correct service, with the given changes. */
 function seen(overrides: Partial<Observation>): Observation {
   const right = {
+    before: [100],
     runs: [],
     isReached: true,
     early: [[100]],
@@ -131,8 +131,8 @@ describe('the checker classifies an observation', () => {
 
   test('data that `reset` does not restore', () => {
     const { subject, budgetMs } = baseline
-    const trial = { subject, budgetMs, before: [[100], [99]], seen: seen({}) } as const
-    expect(checkTrial(trial)?.kind).toBe('unsteady')
+    const trials = { subject, budgetMs, seen: seen({}), repeated: seen({ before: [99] }) }
+    expect(checkTrials(trials)?.kind).toBe('unsteady')
   })
 })
 

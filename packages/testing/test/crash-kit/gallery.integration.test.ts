@@ -1,6 +1,7 @@
 import { refuse } from '@verdict/participant'
 import { systemClock } from '@verdict/runtime'
 import { describe, expect, test } from 'vitest'
+import { crashKits } from '../../../../test/crash-points/crash-kits.ts'
 import { type Debiting, onAnotherConnection, rightly, tryBank } from './bank.ts'
 
 /** A service with one fault, and the only message that the kit has to give. */
@@ -189,9 +190,9 @@ const gallery: readonly Wrong[] = [
   },
 ]
 
-describe('the kit reports a service that', () => {
+describe.each(crashKits)('$name reports a service that', ({ kit }) => {
   test.each(gallery)('$title', async ({ make, message }) => {
-    const report = await tryBank(make, { budgetMs: 30_000 })
+    const report = await tryBank(kit, make, { budgetMs: 30_000 })
     expect(report.faults.map(({ sentence }) => sentence)).toEqual([message])
     expect(() => report.assert()).toThrow(message)
   })

@@ -1,5 +1,6 @@
 import { systemClock } from '@verdict/runtime'
 import { describe, expect, test } from 'vitest'
+import { crashKits } from '../../../../test/crash-points/crash-kits.ts'
 import { type Debiting, onAnotherConnection, rightly, tryBank } from './bank.ts'
 
 /** The budget must end after the operation has begun to wait, and before a lock timeout ends the wait. */
@@ -33,9 +34,9 @@ const gallery: readonly { readonly title: string; readonly message: string; read
   },
 ]
 
-describe('the kit reports a service that', () => {
+describe.each(crashKits)('$name reports a service that', ({ kit }) => {
   test.each(gallery)('$title', async ({ make, message }) => {
-    const report = await tryBank(make, { budgetMs })
+    const report = await tryBank(kit, make, { budgetMs })
     expect(report.faults.map(({ sentence }) => sentence)).toEqual([message])
     expect(() => report.assert()).toThrow(message)
   })

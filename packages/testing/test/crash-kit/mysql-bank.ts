@@ -1,9 +1,10 @@
 import { type MysqlSession, mysql } from '@verdict/mysql'
 import { defineParticipant } from '@verdict/participant'
-import { type CrashReport, crashTest } from '@verdict/testing'
+import type { CrashReport } from '@verdict/testing'
 import { createPool, type Pool } from 'mysql2/promise'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { z } from 'zod'
+import { type CrashKit, crashKits } from '../../../../test/crash-points/crash-kits.ts'
 
 type Debiting = (cents: number, context: MysqlSession) => Promise<unknown>
 
@@ -27,8 +28,8 @@ export function describeCrashKit(name: string, urlOf: () => string): void {
     })
     afterAll(() => pool.end())
 
-    const tryBank = (debit: Debiting): Promise<CrashReport> =>
-      crashTest({
+    const tryBank = (kit: CrashKit, debit: Debiting): Promise<CrashReport> =>
+      kit({
         define: () =>
           defineParticipant({
             name: 'bank',
@@ -48,8 +49,8 @@ export function describeCrashKit(name: string, urlOf: () => string): void {
         ],
       })
 
-    test('a correct operation passes every crash point', async () => {
-      const report = await tryBank(async (cents, { sql }) => {
+    test.for(crashKits)('a correct operation passes every crash point ($name)', async ({ kit }) => {
+      const report = await tryBank(kit, async (cents, { sql }) => {
         await sql.query(update, [cents])
         await sql.query('savepoint before_entry')
         await sql.query(insert, [cents])
@@ -59,8 +60,8 @@ export function describeCrashKit(name: string, urlOf: () => string): void {
       report.assert()
     })
 
-    test('an operation that sends COMMIT is reported', async () => {
-      const report = await tryBank(async (cents, { sql }) => {
+    test.for(crashKits)('an operation that sends COMMIT is reported ($name)', async ({ kit }) => {
+      const report = await tryBank(kit, async (cents, { sql }) => {
         await sql.query(update, [cents])
         await sql.query('commit')
       })

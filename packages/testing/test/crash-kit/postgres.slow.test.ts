@@ -3,13 +3,19 @@ import { defineParticipant } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
 import { type CrashReport, type CrashTest, crashTest } from '@verdict/testing'
 import pg from 'pg'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type PostgresServer, startPostgres } from '../../../../infra/servers/postgres.ts'
+import { type CrashKit, crashKits } from '../../../../test/crash-points/crash-kits.ts'
 
 vi.setConfig({ testTimeout: 120_000 }) // some seventy processes of a service each, with their own connections
 
 type Debiting = (cents: number, context: PostgresSession) => Promise<unknown>
+
+interface Options extends Pick<CrashTest<never>, 'accept'> {
+  /** The service's own pool, which Verdict joins. */
+  readonly joined?: pg.Pool
+}
 
 let server: PostgresServer
 /** Pool of the test, which a faulty service uses as its own. */
@@ -26,12 +32,12 @@ afterAll(async () => {
   await server.stop()
 })
 
-function tryBank(debit: Debiting, options: Partial<Pick<CrashTest<never>, 'accept'>> = {}): Promise<CrashReport> {
-  return crashTest({
+function tryBank(kit: CrashKit, debit: Debiting, { joined, ...options }: Options = {}): Promise<CrashReport> {
+  return kit({
     define: () =>
       defineParticipant({
         name: 'bank',
-        resource: postgres({ connectionString: server.url }),
+        resource: joined ? postgres(joined) : postgres({ connectionString: server.url }),
         operations: {
           debit: { input: z.number(), run: (cents, { sql }) => debit(cents, { sql }) },
         },
@@ -52,32 +58,38 @@ function tryBank(debit: Debiting, options: Partial<Pick<CrashTest<never>, 'accep
 const update = "update account set cents = cents - $1 where id = 'anna'"
 const insert = 'insert into entry (cents) values ($1)'
 
-test('a service that rolls back to a savepoint passes every crash point', async () => {
-  const report = await tryBank(async (cents, { sql }) => {
-    await sql.query(update, [cents])
-    await sql.query('savepoint before_entry')
-    await sql.query(`${insert}, ($1)`, [cents])
-    await sql.query('rollback to savepoint before_entry')
-    await sql.query(insert, [cents])
+describe.each(crashKits)('$name', ({ kit }) => {
+  test('a service that rolls back to a savepoint passes every crash point', async () => {
+    const report = await tryBank(kit, async (cents, { sql }) => {
+      await sql.query(update, [cents])
+      await sql.query('savepoint before_entry')
+      await sql.query(`${insert}, ($1)`, [cents])
+      await sql.query('rollback to savepoint before_entry')
+      await sql.query(insert, [cents])
+    })
+    report.assert()
   })
-  report.assert()
-})
 
-test('a result from a sequence is reported, and does not fail a test that accepts it', async () => {
-  const report = await tryBank(async (cents, { sql }) => (await sql.query(`${insert} returning n`, [cents])).rows, {
-    accept: ['memory'],
+  test('a result from a sequence is reported, and does not fail a test that accepts it', async () => {
+    const report = await tryBank(
+      kit,
+      async (cents, { sql }) => (await sql.query(`${insert} returning n`, [cents])).rows,
+      {
+        accept: ['memory'],
+      },
+    )
+    report.assert()
+    expect(String(report)).toContain('accepted')
   })
-  report.assert()
-  expect(String(report)).toContain('accepted')
-})
 
-test('a value from a sequence in the data is reported as state that outlives a run', async () => {
-  const report = await tryBank(async (cents, { sql }) => {
-    await sql.query("insert into account select 'n' || n, $1 from (select nextval('entry_n_seq') as n) as next", [
-      cents,
-    ])
+  test('a value from a sequence in the data is reported as state that outlives a run', async () => {
+    const report = await tryBank(kit, async (cents, { sql }) => {
+      await sql.query("insert into account select 'n' || n, $1 from (select nextval('entry_n_seq') as n) as next", [
+        cents,
+      ])
+    })
+    expect(report.faults.map(({ kind }) => kind)).toEqual(['memory'])
   })
-  expect(report.faults.map(({ kind }) => kind)).toEqual(['memory'])
 })
 
 interface Wrong {
@@ -157,9 +169,49 @@ const gallery: readonly Wrong[] = [
   },
 ]
 
-describe('the kit reports a service on PostgreSQL that', () => {
+describe.each(crashKits)('$name reports a service on PostgreSQL that', ({ kit }) => {
   test.each(gallery)('$title', async ({ debit, message }) => {
-    const report = await tryBank(debit)
+    const report = await tryBank(kit, debit)
     expect(report.faults.map(({ sentence }) => sentence)).toEqual([message])
+  })
+})
+
+describe('crashTest on a joined pool, whose running queries Verdict waits for,', () => {
+  const cases: readonly { title: string; kinds: string[]; debit: (joined: pg.Pool) => Promise<unknown> }[] = [
+    {
+      title: 'passes awaited queries',
+      kinds: [],
+      debit: async (joined) => {
+        await Promise.all([joined.query(update, [30]), joined.query(insert, [30])])
+      },
+    },
+    {
+      title: 'reports a last query without await',
+      kinds: ['unawaited'],
+      debit: async (joined) => {
+        await joined.query(update, [30])
+        void joined.query(insert, [30])
+      },
+    },
+    {
+      title: 'reports an only query without await',
+      kinds: ['unawaited'],
+      debit: async (joined) => void joined.query(insert, [30]),
+    },
+    {
+      title: 'reports a first query without await',
+      kinds: ['unawaited'],
+      debit: async (joined) => {
+        void joined.query(insert, [30])
+        await joined.query(update, [30])
+      },
+    },
+  ]
+
+  test.each(cases)('$title', async ({ debit, kinds }) => {
+    const joined = new pg.Pool({ connectionString: server.url })
+    onTestFinished(() => joined.end())
+    const report = await tryBank(crashTest, () => debit(joined), { joined })
+    expect(report.faults.map(({ kind }) => kind)).toEqual(kinds)
   })
 })

@@ -1,27 +1,11 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
-import { subscribe } from 'node:diagnostics_channel'
-import { isJoined } from '@verdict/context'
-import {
-  type AnyOperation,
-  type DeferredCallStore,
-  defineParticipant,
-  type OpenBranch,
-  type OpenCall,
-  type Participant,
-  type Resource,
-} from '@verdict/participant'
-import { accessOptionsOf } from '@verdict/participant/internal'
-import type { TestedParticipant } from './example.ts'
-import { newRun, type OperationRun } from './operation-run.ts'
+import type { DeferredCallStore, OpenBranch, OpenCall, Resource } from '@verdict/participant'
+import type { TestedParticipant } from '../../packages/testing/src/crash-kit/example.ts'
+import { type TappedOperations, tapOperations } from '../../packages/testing/src/crash-kit/tapped-operation.ts'
 import type { Probe } from './probe.ts'
-import { ofVerdict, tapDelegatedCalls, tapSession } from './tapped-session.ts'
-
-type Schemas = Readonly<Record<string, AnyOperation['input']>>
-type Outputs = Readonly<Record<string, unknown>>
 
 /** A participant with a probe, and what is needed to crash its process. */
 export interface TappedParticipant {
-  readonly participant: Participant<object, Schemas, Outputs>
+  readonly participant: TappedOperations
   /** Local transactions that are neither prepared nor ended. */
   readonly open: ReadonlySet<Open>
   /** Closes the store's connections as a crash would: open branches are rolled back, prepared ones stay. */
@@ -33,16 +17,9 @@ type Open = Pick<OpenBranch<object>, 'rollback'>
 
 /** Returns the participant with a probe between it and its store, and between its operations and their session. */
 export function tapParticipant(tested: TestedParticipant, probe: Probe): TappedParticipant {
-  const { name, resource, operations } = tested
+  const { resource } = tested
   const open = new Set<Open>()
-  const participant = defineParticipant<object, Schemas, Outputs>({
-    ...accessOptionsOf(tested),
-    name,
-    resource: tapResource(resource, probe, open),
-    operations: Object.fromEntries(
-      Object.entries(operations).map(([key, operation]) => [key, tapOperation(operation, probe)]),
-    ),
-  })
+  const participant = tapOperations(tested, probe, tapResource(resource, probe, open))
   const disconnect = async (): Promise<void> => {
     await Promise.all([...open].map((branch) => branch.rollback()))
     await resource.stop()
@@ -155,32 +132,6 @@ function tapBranch(branch: OpenBranch<object>, probe: Probe, open: Set<Open>): O
   })
 }
 
-function tapOperation(operation: AnyOperation, probe: Probe): AnyOperation {
-  return {
-    ...operation,
-    async run(input, context) {
-      const run = newRun(Object.keys(context).filter((name) => !ofVerdict.has(name)))
-      probe.runs.push(run)
-      await probe.reach('called')
-      const end = (failed: boolean, result: unknown): void => {
-        run.end = { failed, result, pending: run.statements.filter(({ hasEnded }) => !hasEnded) }
-      }
-      // The connections of the session do not count as the operation's own.
-      const tapped = tapSession(context, run, probe, (work) => running.exit(work))
-      tapDelegatedCalls(run, probe)
-      try {
-        const value = await running.run(run, () => operation.run(input, tapped))
-        end(false, value)
-        await probe.reach('returned')
-        return value
-      } catch (error) {
-        end(true, error)
-        throw error
-      }
-    },
-  }
-}
-
 /**
  * Returns `target` with some members replaced. All other members come from `target`, including those that its type does
  * not declare.
@@ -193,22 +144,4 @@ export function overrideMembers<T extends object>(target: T, members: Partial<T>
       return typeof member === 'function' ? member.bind(target) : member
     },
   })
-}
-
-const running = new AsyncLocalStorage<OperationRun>()
-
-// Node publishes these events for new connections and requests. The asynchronous context identifies which run began
-// them.
-subscribe('net.client.socket', () => running.getStore()?.network.add('a separate connection'))
-subscribe('http.client.request.start', recordRequest)
-subscribe('undici:request:create', recordRequest)
-
-/** Records a request, unless it takes part in the transaction. */
-function recordRequest(message: unknown): void {
-  const run = running.getStore()
-  const request: object = Object(Object(message).request)
-  if (run === undefined || isJoined(request)) return
-  const host = String(Reflect.get(request, 'origin') ?? Reflect.get(request, 'host') ?? 'somewhere')
-  run.network.delete('a separate connection')
-  run.network.add(`a request to ${host}`)
 }

@@ -2,18 +2,18 @@ import { localInstances } from '@verdict/context'
 import type { ParticipantSettings, Serving } from '@verdict/participant'
 import { type InstanceId, maxDelayMs } from '@verdict/protocol'
 import { type Bus, systemClock, systemRandom } from '@verdict/runtime'
-import type { TestedParticipant } from './example.ts'
+import type { TestedParticipant } from '../../packages/testing/src/crash-kit/example.ts'
+import { stageSettings } from '../../packages/testing/src/crash-kit/stage.ts'
 import { type Plan, Probe } from './probe.ts'
 import { overrideMembers, type TappedParticipant, tapParticipant } from './tapped-participant.ts'
 
 const settings: Partial<ParticipantSettings> = {
-  lockTimeoutMs: 1_000, // concurrent runs wait for milliseconds; only blocked ones reach this
+  ...stageSettings,
   graceMs: 0,
   inquireAfterMs: 0, // a branch that an earlier process left prepared is inquired about at once
   inquirySpreadMs: 0,
   retryMs: 1,
   maxRetryMs: 20,
-  drainMs: 5, // branches that are still open when a process ends would not end by themselves
 }
 
 /** One run of the service's process, from the start of an instance until it is stopped or crashes. */

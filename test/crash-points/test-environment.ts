@@ -1,27 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type CallResult, decodePayload, type Payload, type Reason, reasonCodes } from '@verdict/protocol'
-import { processClock, withTimeLimit } from '@verdict/runtime/internal'
-import { MemoryBus } from '../memory-bus.ts'
-import { defaultBudgetMs, type Example } from './example.ts'
-import type { OperationRun } from './operation-run.ts'
+import { type CallResult, decodePayload, type Payload } from '@verdict/protocol'
+import { defaultBudgetMs, type Example, readState } from '../../packages/testing/src/crash-kit/example.ts'
+import { type CallOutcome, stuckIn } from '../../packages/testing/src/crash-kit/observation.ts'
+import type { OperationRun } from '../../packages/testing/src/crash-kit/operation-run.ts'
+import { awaitPatiently } from '../../packages/testing/src/crash-kit/waiting.ts'
+import { MemoryBus } from '../../packages/testing/src/memory-bus.ts'
 import type { Plan } from './probe.ts'
 import { type CallKind, ScriptedPeers } from './scripted-peers.ts'
 import type { ScriptedTransaction } from './scripted-transaction.ts'
 import { ServiceProcess } from './service-process.ts'
 
-/** Time limit for anything that only a busy machine delays. */
-export const patienceMs = 10_000
 /** Rest of the transaction's budget for a call, if it does not matter. */
 const plentyMs = 60_000
 const pollMs = 2
-
-/** Result of a call. */
-export type CallOutcome =
-  | { readonly kind: 'value'; readonly value: unknown }
-  | { readonly kind: 'refused'; readonly reason: Reason }
-  | { readonly kind: 'busy' | 'held' }
-  /** There was no reply in time. `waitsFor` is the statement without a reply, if there is one. */
-  | { readonly kind: 'stuck'; readonly waitsFor: string | undefined }
 
 /** Environment of the crash points: the bus, the scripted peers, and one process of the service after another. */
 export class TestEnvironment implements AsyncDisposable {
@@ -88,21 +79,20 @@ export class TestEnvironment implements AsyncDisposable {
     )
   }
 
-  async state(): Promise<unknown> {
-    // A copy, so that later changes of the data do not show in it.
-    return structuredClone(await this.#test.state())
+  state(): Promise<unknown> {
+    return readState(this.#test)
   }
 
   /** Calls the operation. Waits for its reply, or until the instance is held. */
-  async call(tx: ScriptedTransaction, leftMs: number = plentyMs): Promise<CallOutcome> {
+  async call(tx: ScriptedTransaction, leftMs: number = plentyMs): Promise<CallOutcome | 'held'> {
     tx.call(leftMs)
     const answer = await this.orHeld((signal) => tx.answer(this.budgetMs, signal))
-    return answer === 'held' ? { kind: 'held' } : this.called(answer)
+    return answer === 'held' ? answer : this.called(answer)
   }
 
   /** Result of a call from its reply, or from the missing reply. */
   called(answer: CallResult | undefined): CallOutcome {
-    if (answer === undefined) return { kind: 'stuck', waitsFor: this.#waitsFor() }
+    if (answer === undefined) return stuckIn(this.runs)
     switch (answer.result.kind) {
       case 'value':
         return { kind: 'value', value: readValue(answer.result.value) }
@@ -112,7 +102,7 @@ export class TestEnvironment implements AsyncDisposable {
       case 'underway': // sent only to a client that queries all instances
       case 'free':
       case 'relay': // answered by the scripted transaction
-        return { kind: 'busy' }
+        return { kind: 'refused', reason: { code: 'busy', message: 'The instance is busy.', retryable: true } }
     }
   }
 
@@ -131,11 +121,6 @@ export class TestEnvironment implements AsyncDisposable {
     })
   }
 
-  #waitsFor(): string | undefined {
-    const running = this.runs.findLast(({ end }) => end === undefined)
-    return running?.statements.find(({ hasEnded }) => !hasEnded)?.text
-  }
-
   async #start(plan?: Plan): Promise<void> {
     this.#processes.push(await ServiceProcess.start(this.#test.define, this.#bus, plan))
   }
@@ -148,15 +133,4 @@ export class TestEnvironment implements AsyncDisposable {
 
 export function readValue(value: Payload): unknown {
   return decodePayload(value, 'The value of the example')
-}
-
-/** Whether a call failed because another transaction holds a lock. */
-export function wantedLock(called: CallOutcome): boolean {
-  return called.kind === 'stuck' || (called.kind === 'refused' && called.reason.code === reasonCodes.lockTimeout)
-}
-
-async function awaitPatiently(what: string, work: () => Promise<unknown>): Promise<void> {
-  await withTimeLimit(processClock, patienceMs, work, () => {
-    throw new Error(`${what} did not finish within ${patienceMs} ms.`)
-  })
 }

@@ -1,9 +1,8 @@
-import type { OperationRun } from './operation-run.ts'
+import type { OperationMoment, OperationRun, Tap } from '../../packages/testing/src/crash-kit/operation-run.ts'
 
 /** A moment in a branch at which the instance can crash. */
 export type CrashMoment =
-  | 'called'
-  | 'returned'
+  | OperationMoment
   | 'ending-read-only'
   | 'ended-read-only'
   | 'preparing'
@@ -15,10 +14,6 @@ export type CrashMoment =
   /** Before and after the COMMIT of a deferred call. */
   | 'committing-job'
   | 'committed-job'
-  /** The statement has run, and its reply never arrives. */
-  | `statement ${number}`
-  /** A call to another service is about to be sent, or its result has arrived. */
-  | `${'before' | 'after'} call ${number}`
 
 /** What happens in one process of the service. */
 export interface Plan {
@@ -28,14 +23,10 @@ export interface Plan {
   readonly fail?: number
 }
 
-/** The error of a statement that the kit makes fail. */
-export class InjectedError extends Error {
-  override readonly name = 'InjectedError'
-}
-
 /** Observes one instance, holds it as planned, and cuts it off from its store after a crash. */
-export class Probe {
+export class Probe implements Tap {
   readonly plan: Plan
+  readonly fail: number | undefined
   readonly runs: OperationRun[] = []
   #isHeld = false
   #isReleased = false
@@ -45,6 +36,7 @@ export class Probe {
 
   constructor(plan: Plan) {
     this.plan = plan
+    this.fail = plan.fail
   }
 
   /** Resolves when the instance has reached the planned moment. */
@@ -68,6 +60,13 @@ export class Probe {
     this.#reached.resolve('held')
     await this.#released.promise
   }
+
+  watches(): boolean {
+    return true
+  }
+
+  /** The scripted client refuses calls itself. */
+  refuse(): undefined {}
 
   release(): void {
     this.#isReleased = true

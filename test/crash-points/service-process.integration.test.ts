@@ -2,10 +2,10 @@ import { defineParticipant, operation } from '@verdict/participant'
 import { memoryDatabase, memoryResource, type SimulatedDatabase, type SimulatedSession } from '@verdict/testing'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
-import type { CrashMoment } from '../../src/crash-kit/probe.ts'
-import { ScriptedPeers } from '../../src/crash-kit/scripted-peers.ts'
-import { ServiceProcess } from '../../src/crash-kit/service-process.ts'
-import { MemoryBus } from '../../src/memory-bus.ts'
+import { MemoryBus } from '../../packages/testing/src/memory-bus.ts'
+import type { CrashMoment } from './probe.ts'
+import { ScriptedPeers } from './scripted-peers.ts'
+import { ServiceProcess } from './service-process.ts'
 
 /** A bus that counts its messages. */
 class CountingBus extends MemoryBus {

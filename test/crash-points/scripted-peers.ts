@@ -19,12 +19,13 @@ import {
   receiveOperation,
   subjects,
 } from '@verdict/protocol'
-import { callKey, encodeCallRefusal, encodeDeferredCalls, relayOwnerOf, viaOperation } from '@verdict/protocol/internal'
+import { encodeDeferredCalls, relayOwnerOf, viaOperation } from '@verdict/protocol/internal'
 import { type Bus, systemRandom } from '@verdict/runtime'
-import type { Example as WholeExample } from './example.ts'
+import type { Example as WholeExample } from '../../packages/testing/src/crash-kit/example.ts'
+import { forwardedCall } from '../../packages/testing/src/crash-kit/forwarded-call.ts'
 import { Mailbox } from './mailbox.ts'
 import { type ScriptContext, ScriptedTransaction, type ScriptNames } from './scripted-transaction.ts'
-import { callStandIn } from './stand-ins.ts'
+import { answerDelegation } from './stand-ins.ts'
 
 const of = subjects(namespace())
 const names: ScriptNames = {
@@ -37,8 +38,6 @@ const decidingGroup: GroupId = groupId(names.group, names.incarnation)
 
 /** The part of an example that describes its call. */
 type Example = Omit<WholeExample, 'define' | 'reset' | 'state'>
-
-const injectedRefusal = { code: 'crash-kit', message: 'The crash kit has refused this call.', retryable: false }
 
 /**
  * How a scripted transaction delivers the example to the participant: as a direct call, or as a deferred call that runs
@@ -85,7 +84,7 @@ export class ScriptedPeers {
    * that refuses its calls.
    */
   begin(isLone = false, callKind: CallKind = 'call', refusing?: string): ScriptedTransaction {
-    const { standIns, metadata, caller, call } = this.#example
+    const { metadata, caller, call } = this.#example
     const via = caller && {
       operation: viaOperation,
       via: { caller: participantName(caller), operation: call.operation },
@@ -97,10 +96,7 @@ export class ScriptedPeers {
       participant: this.#participant,
       operation: this.#operationFor(callKind),
       chain: callKind === 'call' ? chain : {},
-      delegate: async (request) =>
-        request.called === refusing
-          ? { kind: 'refused', reason: injectedRefusal }
-          : await callStandIn(standIns, request),
+      delegate: (request) => answerDelegation(this.#example, refusing, request),
       clientInbox: this.#clientInbox,
       groupInbox: this.#groupInbox,
       sendAsClient: (subject, message) => this.#publish(subject, message, this.#inbox),
@@ -113,7 +109,6 @@ export class ScriptedPeers {
   }
 
   #operationFor(callKind: CallKind): Operation {
-    const { refusal, refusedCall } = this.#example
     const owner = this.#owner
     const { operation, input } = this.#example.call
     const args = encodePayload(input, `The input of ${this.#participant}.${operation}`)
@@ -121,20 +116,8 @@ export class ScriptedPeers {
     const call = { operation, input: args }
     const [deferring] = callKind === 'deferred call' ? encodeDeferredCalls([{ n: 1, ...call }]) : []
     if (deferring !== undefined) return deferring
-    const key = callKey(
-      makeId({ ...names, owner: ownerName(relayOwnerOf(owner)), mark: 'once' }, systemRandom.bytes(12)),
-      1,
-    )
-    const undo = refusal && {
-      undo: encodeCallRefusal({
-        code: refusal,
-        message: '',
-        retryable: false,
-        participant: owner,
-        ...refusedCall,
-      }),
-    }
-    return { name: receiveOperation, args: encodePayload([{ key, ...call, ...undo }], 'A passed call') }
+    const id = makeId({ ...names, owner: ownerName(relayOwnerOf(owner)), mark: 'once' }, systemRandom.bytes(12))
+    return { name: receiveOperation, args: encodePayload([forwardedCall(this.#example, owner, id)], 'A passed call') }
   }
 
   #publish(subject: string, message: Message, replyTo?: string): void {

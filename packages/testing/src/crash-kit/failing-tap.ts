@@ -1,0 +1,34 @@
+import type { CrashPoint } from './crash-point.ts'
+import { type Example, isDeferred } from './example.ts'
+import type { OperationRun, Tap } from './operation-run.ts'
+import { refuseMissing, standInName } from './stand-ins.ts'
+import { untilBlocked } from './waiting.ts'
+
+/** The longest time for which the failure of a statement is held back. */
+export const maxHoldMs = 1_000
+
+/** Returns a tap that injects the failure of a crash point into the first run of the operation. */
+export function failingTap(test: Example, { kind, fail, isRolledBack }: CrashPoint): Tap {
+  const runs: OperationRun[] = []
+  return {
+    runs,
+    fail,
+    watches: (operation, isJob) => operation === test.call.operation && isJob === isDeferred(test),
+    refuse: (called, operation) => refuseMissing(test, called, standInName(operation)),
+    async reach(moment) {
+      if (runs.length > 1) return
+      if (moment === 'failing') await holdFailure(runs)
+      if (moment === 'returned' && kind === 'deferred' && isRolledBack)
+        throw new Error('The crash kit has rolled this attempt back.')
+    },
+  }
+}
+
+/** Holds a failure back while the operation goes on, so that one that does not await the statement returns first. */
+async function holdFailure(runs: readonly OperationRun[]): Promise<void> {
+  const [run] = runs
+  const endsAtMs = performance.now() + maxHoldMs
+  const isOver = (): boolean => run?.end !== undefined || performance.now() > endsAtMs
+  const hasOtherStatements = (): boolean => (run?.statements.filter(({ hasEnded }) => !hasEnded).length ?? 0) > 1
+  await untilBlocked(runs, isOver, hasOtherStatements)
+}

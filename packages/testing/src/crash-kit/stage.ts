@@ -1,0 +1,72 @@
+import { connect, type Verdict } from '@verdict/client'
+import { defineParticipant, type ParticipantSettings, type Serving } from '@verdict/participant'
+import { everyCaller } from '@verdict/participant/internal'
+import { relayOwnerOf } from '@verdict/protocol/internal'
+import { type InProcess, type ServedParticipant, startAlone } from '../in-process.ts'
+import { memoryResource } from '../memory-resource.ts'
+import { type Example, ownerOf, type TestedParticipant } from './example.ts'
+import type { Tap } from './operation-run.ts'
+import { defineStandIns, type Refuses } from './stand-ins.ts'
+import { tapOperations } from './tapped-operation.ts'
+import { awaitPatiently } from './waiting.ts'
+
+export const stageSettings: Partial<ParticipantSettings> = {
+  lockTimeoutMs: 1_000, // concurrent runs wait for milliseconds; only blocked ones reach this
+  drainMs: 5, // branches that are still open when a process ends would not end by themselves
+}
+
+/** A second participant that writes, so that the tested one has to prepare, and the coordinator decides. */
+export const peer = 'crash-kit-peer'
+
+/** The tested service on fresh data, with its stand-ins, a coordinator and a client. */
+export interface Stage extends AsyncDisposable {
+  readonly participant: string
+  readonly owner: string
+  readonly client: Verdict
+  readonly inProcess: InProcess
+  /** Replaces the instance of the tested service by a new one. */
+  restart(): Promise<void>
+}
+
+/** Resets the data, and starts everything. It sets no defaults of the process, which the test's own code may use. */
+export async function startStage(test: Example, tap: Tap, refuses: Refuses): Promise<Stage> {
+  await awaitPatiently("The crash test's reset", async () => test.reset())
+  await using stack = new AsyncDisposableStack()
+  const inProcess = stack.use(await startAlone({}))
+  const { world } = inProcess
+  const onEvent = (): void => {} // the failures are intended
+  const serve = (participant: ServedParticipant): Promise<Serving> =>
+    participant.serve({ world, settings: stageSettings, onEvent })
+  const serveTested = (defined: TestedParticipant): Promise<Serving> => serve(tapOperations(defined, tap))
+
+  const tested = test.define()
+  for (const other of [definePeer(), ...defineStandIns(test, tested.name, refuses)]) stack.use(await serve(other))
+  let serving = await serveTested(tested)
+  stack.defer(() => serving.stop())
+  const owner = ownerOf(test, tested)
+  // A participant accepts a refusal only from the service that it names.
+  const sender = relayOwnerOf(test.refusedCall?.participant ?? owner)
+  const client = stack.use(await connect({ owner: sender, world, metadata: () => test.metadata }))
+  const restart = async (): Promise<void> => {
+    await serving.stop()
+    serving = await serveTested(test.define())
+  }
+  const started = stack.move()
+  return {
+    participant: tested.name,
+    owner,
+    client,
+    inProcess,
+    restart,
+    [Symbol.asyncDispose]: () => started.disposeAsync(),
+  }
+}
+
+function definePeer(): ServedParticipant {
+  return defineParticipant({
+    name: peer,
+    resource: memoryResource(),
+    callers: everyCaller,
+    operations: { write: (_: null, { table, id }) => table.put(id, 1) },
+  })
+}
