@@ -78,7 +78,7 @@ async function checkWithHistories(
   catcher: CatcherOf<'histories'>,
 ): Promise<CatchResult> {
   const { simulator, from, count, given = [] } = catcher
-  const mix = given.flatMap(([name, value]) => ['--with', `${name}=${value}`])
+  const mix = given.flatMap((value) => ['--with', value])
   const simulate = (first: number, seeds: number) =>
     runner.runProgram(simulator, ['--from', `${first}`, '--seeds', `${seeds}`, '--first', ...mix])
   const { output } = await runMutated(runner, mutant, () => simulate(from, count))

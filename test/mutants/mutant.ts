@@ -1,8 +1,6 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
-import { biases } from '../simulation/biases.ts'
-import type { Overrides } from '../simulation/history-config.ts'
 
 /** What notices a mutant: a test, the histories of a simulator, or the search of every state of a small world. */
 export type Catcher =
@@ -17,8 +15,8 @@ export type Catcher =
       readonly simulator: string
       readonly from: number
       readonly count: number
-      /** Values that the simulator is given for all of them. */
-      readonly given?: Overrides
+      /** Values that the simulator is given for all of them, each as `NAME=VALUE`. */
+      readonly given?: readonly string[]
     }
   | { readonly kind: 'search'; readonly scenario: string }
 
@@ -28,51 +26,15 @@ export interface Mutant {
   readonly fault: string
   /** The package that has the rule. */
   readonly package: string
+  /** The rule of docs/internals/protocol.md that its fault breaks, such as `R4`. */
+  readonly rule?: string
   /** The text that is replaced. It stands in one place of the package's sources, wherever that is. */
   readonly code: string
   readonly replacement: string
   /** Each of them fails with the mutant, and passes without it. */
   readonly caughtBy: readonly Catcher[]
-}
-
-/** A test, by the path of its file without the ending that names its set, and the end of its own name. */
-export function inFile(path: string, name: string): Catcher {
-  const files = [path, `${path}.timed`].flatMap((stem) =>
-    ['', '.integration', '.slow'].map((set) => `${stem}${set}.test.ts`),
-  )
-  const file = files.find((candidate) => existsSync(join(import.meta.dirname, '..', '..', candidate)))
-  return { kind: 'test', file: file ?? `${path}.test.ts`, name }
-}
-
-/** A test of a package, by package and name of its file, without `.test.ts`, and the end of its own name. */
-export function test(file: string, name: string): Catcher {
-  const [home = '', ...path] = file.split('/')
-  return inFile(`packages/${home}/test/${path.join('/')}`, name)
-}
-
-/** An attack on the whole system, by the name of its file and the end of its own name. */
-export function attack(file: string, name: string): Catcher {
-  return { kind: 'test', file: `test/simulation/attacks/${file}.test.ts`, name }
-}
-
-/** What the contract with a store asks of one. */
-export function conformance(store: string, title: string): Catcher {
-  return inFile(`packages/testing/test/conformance/${store}`, title)
-}
-
-/**
- * Histories of the whole system that have something all the time.
- * @param firstSeed for a fault that the usual seeds of this mix do not reach
- */
-export function histories(bias: keyof typeof biases, firstSeed?: number): Catcher {
-  const { from: usual, seeds: count, given } = biases[bias]
-  const from = firstSeed ?? usual
-  return { kind: 'histories', simulator: 'test/simulation/simulate.ts', from, count, given }
-}
-
-/** A scenario of `test/protocol`, by its name. */
-export function search(scenario: string): Catcher {
-  return { kind: 'search', scenario }
+  /** Whether CI runs it. */
+  readonly isSample?: boolean
 }
 
 /**
@@ -107,7 +69,7 @@ export function describe(catcher: Catcher): string {
       return `${catcher.file}, ${catcher.name}`
     case 'histories': {
       const { simulator, from, count, given = [] } = catcher
-      const mix = given.map(([name, value]) => ` --with ${name}=${value}`).join('')
+      const mix = given.map((value) => ` --with ${value}`).join('')
       return `the histories of ${simulator} --from ${from} --seeds ${count}${mix}`
     }
     case 'search':

@@ -3,16 +3,16 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import type { Catcher, Mutant } from './mutant.ts'
 import { type CatchResult, MutantChecker } from './mutant-checker.ts'
-import { lists, sampleOf } from './mutant-lists.ts'
+import { lists } from './mutant-lists.ts'
 import { MutantRunner } from './mutant-runner.ts'
 import { divide, groupByFile, selectCatchers } from './mutant-selection.ts'
 
-const usage = `npm run lab -- mutants [LIST] [WORD ...] [--share K/N] [--sample SEED] [--histories H] [--seeds N] [--alone] [--jobs N]
+const usage = `npm run lab -- mutants [LIST] [WORD ...] [--share K/N] [--sample] [--histories H] [--seeds N] [--alone] [--jobs N]
 
 Runs all mutants, those of one list such as "protocol", or those that have all the words, as in "raft image".
 
 --share 2/4    runs the second of four parts
---sample SEED  runs a few mutants of each list
+--sample       runs the mutants that are marked for CI
 --histories H  "only" runs only the simulators, "none" everything else, and "needed" a simulator only for mutants that have no other catcher
 --seeds N      gives each simulator N seeds, to find one that catches a mutant again
 --alone        checks each test separately without a mutant, which finds a test that passes only after other tests
@@ -21,7 +21,7 @@ Runs all mutants, those of one list such as "protocol", or those that have all t
 const { positionals, values } = parseArgs({
   options: {
     share: { type: 'string', default: '1/1' },
-    sample: { type: 'string' },
+    sample: { type: 'boolean', default: false },
     histories: { type: 'string' },
     seeds: { type: 'string' },
     alone: { type: 'boolean', default: false },
@@ -42,10 +42,10 @@ const [share = 1, shares = 1] = values.share.split('/').map(Number)
 const chosen = lists[first]
 const words = chosen === undefined && first !== '' ? [first, ...others] : others
 const matching = (chosen === undefined ? Object.values(lists) : [chosen])
-  .flatMap((list) => (values.sample === undefined ? list : sampleOf(list, Number(values.sample))))
+  .flatMap((list) => (values.sample ? list.filter(({ isSample }) => isSample) : list))
   .filter(({ fault, package: home }) => words.every((word) => `${home} ${fault}`.includes(word)))
 // A simulator may need minutes to find a mutant, so a sample leaves it out if a test catches the mutant too.
-const histories = values.histories ?? (values.sample === undefined ? 'all' : 'needed')
+const histories = values.histories ?? (values.sample ? 'needed' : 'all')
 const mutants = divide(selectCatchers(matching, histories), shares)[share - 1] ?? []
 
 const startedMs = performance.now()

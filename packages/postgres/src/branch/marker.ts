@@ -9,8 +9,8 @@ import { attempt } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 
 /**
- * SQL: the deferrable triggers of the application. Foreign keys and unique constraints are left out, because they change
- * no data, and a late violation aborts the transaction.
+ * SQL: the deferrable triggers of the application. Foreign keys and unique constraints are left out, because they
+ * change no data, and a late violation aborts the transaction.
  */
 export const deferrableTriggers = `pg_trigger join pg_constraint on pg_constraint.oid = tgconstraint
   where tgdeferrable and tgenabled <> 'D' and tgfoid >= 16384 and conname <> 'verdict_marker'`
