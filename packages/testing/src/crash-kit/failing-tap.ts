@@ -1,3 +1,4 @@
+import { timers } from '@verdict/runtime'
 import type { CrashPoint } from './crash-point.ts'
 import { type Example, isDeferred } from './example.ts'
 import type { OperationRun, Tap } from './operation-run.ts'
@@ -27,8 +28,8 @@ export function failingTap(test: Example, { kind, fail, isRolledBack }: CrashPoi
 /** Holds a failure back while the operation goes on, so that one that does not await the statement returns first. */
 async function holdFailure(runs: readonly OperationRun[]): Promise<void> {
   const [run] = runs
-  const endsAtMs = performance.now() + maxHoldMs
-  const isOver = (): boolean => run?.end !== undefined || performance.now() > endsAtMs
+  const endsAtMs = timers.nowMs() + maxHoldMs
+  const isOver = (): boolean => run?.end !== undefined || timers.nowMs() > endsAtMs
   const hasOtherStatements = (): boolean => (run?.statements.filter(({ hasEnded }) => !hasEnded).length ?? 0) > 1
   await untilBlocked(runs, isOver, hasOtherStatements)
 }

@@ -1,4 +1,4 @@
-import { connect, type Verdict } from '@verdict/client'
+import { connect, isTransactionAborted, type Verdict } from '@verdict/client'
 import { defineParticipant, type ParticipantSettings, type Serving } from '@verdict/participant'
 import { everyCaller } from '@verdict/participant/internal'
 import { relayOwnerOf } from '@verdict/protocol/internal'
@@ -50,6 +50,7 @@ export async function startStage(test: Example, tap: Tap, refuses: Refuses): Pro
   const restart = async (): Promise<void> => {
     await serving.stop()
     serving = await serveTested(test.define())
+    await introduceGroup(client, tested.name)
   }
   const started = stack.move()
   return {
@@ -59,6 +60,19 @@ export async function startStage(test: Example, tap: Tap, refuses: Refuses): Pro
     inProcess,
     restart,
     [Symbol.asyncDispose]: () => started.disposeAsync(),
+  }
+}
+
+/**
+ * An instance runs stored calls only after a message from their group (rule R32), and one with a store in memory asks
+ * for none. So this makes the group send it a prepare, which it refuses before any code of the service runs.
+ */
+async function introduceGroup(client: Verdict, tested: string): Promise<void> {
+  const calls = [client.call(tested)['crash-kit-unknown']?.(null), client.call(peer)['write']?.(null)]
+  try {
+    await client.submit(calls.filter((call) => call !== undefined))
+  } catch (error) {
+    if (!isTransactionAborted(error)) throw error
   }
 }
 

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-import { processClock, withTimeLimit } from '@verdict/runtime/internal'
+import { timers } from '@verdict/runtime'
+import { processClock, sleep, withTimeLimit } from '@verdict/runtime/internal'
 import type { OperationRun } from './operation-run.ts'
 
 /** Time limit for anything that only a busy machine delays. */
@@ -23,11 +23,11 @@ export async function untilBlocked(
 ): Promise<void> {
   const progress = (): string => runs.map(({ statements }) => statements.map(({ hasEnded }) => hasEnded)).join(' ')
   let seen = progress()
-  let sinceMs = performance.now()
-  while (!isOver() && performance.now() - sinceMs < blockedMs) {
-    await sleep(pollMs)
+  let sinceMs = timers.nowMs()
+  while (!isOver() && timers.nowMs() - sinceMs < blockedMs) {
+    await sleep(processClock, pollMs)
     const now = progress()
-    if (now !== seen || isBusy()) [seen, sinceMs] = [now, performance.now()]
+    if (now !== seen || isBusy()) [seen, sinceMs] = [now, timers.nowMs()]
   }
 }
 

@@ -42,7 +42,7 @@ export async function onAnotherConnection(database: SimulatedDatabase, key: stri
 export function tryBank(
   kit: CrashKit,
   makeDebiting: () => Debiting,
-  options: Partial<Pick<CrashTest<never>, 'accept' | 'budgetMs' | 'state'>> = {},
+  options: Partial<Pick<CrashTest<never>, 'accept' | 'budgetMs' | 'deferred' | 'state'>> = {},
 ): Promise<CrashReport> {
   let database = memoryDatabase()
   const define = () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { defineParticipant } from '@verdict/participant'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { crashAtEveryPoint, crashKits } from '../../../../test/crash-points/crash-kits.ts'
 import { crashTest, memoryDatabase, memoryResource } from '../../src/index.ts'
 import { type Debiting, onAnotherConnection, rightly, tryBank } from './bank.ts'
@@ -301,6 +301,12 @@ test.each([false, true])('crashTest passes an operation that defers further call
   })
   report.assert()
   expect(database.value('confirmed')).toBe(database.value('placed'))
+})
+
+test.each([false, true])('crashTest passes a correct service under fake timers (deferred: %s)', async (deferred) => {
+  vi.useFakeTimers({ now: new Date('2001-01-01') })
+  onTestFinished(() => void vi.useRealTimers())
+  expect((await tryBank(crashTest, () => rightly, { deferred })).faults).toEqual([])
 })
 
 test('crashTest rejects with an error of `state` that occurs while a branch is open', async () => {
