@@ -61,7 +61,7 @@ export function defineStandIns(example: Example, tested: string, refuses: Refuse
   return Array.from(services, (service) => {
     const answer = (name: string, input?: unknown): Promise<unknown> =>
       callStandIn({ standIns, refuses }, service, name, input)
-    const { requests, operations = [] } = Object.groupBy(Object.keys(standIns[service] ?? {}), (name) =>
+    const { requests, operations = [] } = Object.groupBy(namesOf(standIns[service] ?? {}), (name) =>
       name.includes(' /') ? 'requests' : 'operations',
     )
     const answers = operations.map((name) => [name, (input: unknown) => answer(name, input)] as const)
@@ -73,6 +73,13 @@ export function defineStandIns(example: Example, tested: string, refuses: Refuse
       ...(requests && { http: { server: respondWith(answer), routes: ['* /*'] } }),
     })
   })
+}
+
+/** Returns the names of a service's stand-ins, including the methods of its class. */
+function namesOf(standIns: object | null): string[] {
+  if (standIns === null || standIns === Object.prototype) return []
+  const own = Object.getOwnPropertyNames(standIns).filter((name) => name !== 'constructor')
+  return [...own, ...namesOf(Object.getPrototypeOf(standIns))]
 }
 
 function respondWith(answer: (name: string) => Promise<unknown>): RequestListener {

@@ -181,6 +181,17 @@ test('crashTest reports an operation that calls its own caller, as production wo
   expect(report.faults).toMatchObject([{ kind: 'refused', sentence: expect.stringContaining('nested-call') }])
 })
 
+test('crashTest takes the methods of a class as stand-ins', async () => {
+  class FakeLedger {
+    fee = 1
+    book(cents: number) {
+      return cents + this.fee
+    }
+  }
+  const report = await tryStock(crashTest, rightly, { standIns: { ledger: new FakeLedger() } })
+  expect(report.faults).toEqual([])
+})
+
 test('startInProcess serves a chain with the callers and the around hook of its participants', async () => {
   const defineSeller = (name: string) =>
     defineParticipant({
