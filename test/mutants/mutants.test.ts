@@ -59,7 +59,7 @@ test.each([
   ['no package', 'a fault\n- one\n> search small'],
   ['a line without a mark', 'raft: a fault\n- one\ntwo\n> search small'],
   ['no catcher', 'raft: a fault\n- one'],
-  ['an unknown bias', 'raft: a fault\n- one\n> bias unheard of'],
+  ['an unknown bias', 'raft: a fault\n- one\n> bias of no search'],
 ])('a mutant with %s is rejected', (_, text) => {
   expect(() => parseMutants(text, 'the text')).toThrow('in the text cannot be read')
 })
