@@ -11,10 +11,15 @@ export const maxHoldMs = 1_000
 /** Returns a tap that injects the failure of a crash point into the first run of the operation. */
 export function failingTap(test: Example, { kind, fail, isRolledBack }: CrashPoint): Tap {
   const runs: OperationRun[] = []
+  let exampleKey: string | undefined
   return {
     runs,
     fail,
-    watches: (operation, isJob) => operation === test.call.operation && isJob === isDeferred(test),
+    watches(operation, jobKey) {
+      if (operation !== test.call.operation || (jobKey !== undefined) !== isDeferred(test)) return false
+      exampleKey ??= jobKey
+      return jobKey === exampleKey
+    },
     refuse: (called, operation) => refuseMissing(test, called, standInName(operation)),
     async reach(moment) {
       if (runs.length > 1) return

@@ -46,8 +46,11 @@ export interface Tap {
   readonly runs: OperationRun[]
   /** The statement, from 1, that fails in the first run instead of running. */
   readonly fail: number | undefined
-  /** Whether a run is one of the example, and not of a call that it has made or deferred. */
-  watches(operation: string, isDeferred: boolean): boolean
+  /**
+   * Whether a run is one of the example, and not of a call that it has made or deferred.
+   * @param jobKey the key of a deferred call; undefined for a call in a transaction
+   */
+  watches(operation: string, jobKey: string | undefined): boolean
   /** The run waits for the result at each moment. */
   reach(moment: OperationMoment): Promise<void>
   /** Returns the refusal of a call that must not be sent. */

@@ -34,7 +34,9 @@ function tapOperation(key: string, operation: AnyOperation, tap: Tap): AnyOperat
   return {
     ...operation,
     async run(input, context) {
-      if (!tap.watches(key, runningOperation()?.isDeferred === true)) return await operation.run(input, context)
+      const jobKey = runningOperation()?.isDeferred ? String(Reflect.get(context, 'key')) : undefined
+      // A call that the example has deferred is skipped, because its effect depends on when it runs.
+      if (!tap.watches(key, jobKey)) return jobKey === undefined ? await operation.run(input, context) : undefined
       const run = newRun(Object.keys(context).filter((name) => !ofVerdict.has(name)))
       tap.runs.push(run)
       await tap.reach('called')

@@ -270,9 +270,6 @@ test('crashTest passes an operation that only reads, if that fault is accepted',
 })
 
 test.each([false, true])('crashTest passes an operation that defers further calls (deferred: %s)', async (deferred) => {
-  await using server = createHttpServer((_, response) => response.end())
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   let database = memoryDatabase()
   const report = await crashTest({
     define: () =>
@@ -280,19 +277,17 @@ test.each([false, true])('crashTest passes an operation that defers further call
         name: 'orders',
         resource: memoryResource(database),
         operations: {
-          async place(_: null, { table, after }) {
+          async place(isFirst: boolean, { table, after }) {
             await table.add('placed', 1)
             after('orders')['confirm']?.(null)
-            after('orders', { delayMs: 60_000 })['confirm']?.(null)
+            for (const delayMs of [20, 1_000, 60_000]) after('orders', { delayMs })['confirm']?.(null)
+            if (isFirst) after('orders')['place']?.(false)
             after('absent')['notify']?.(null)
           },
-          async confirm(_: null, { table }) {
-            await (await fetch(url)).text()
-            await table.add('confirmed', 1)
-          },
+          confirm: (_: null, { table, key }) => table.put('confirmed', key),
         },
       }),
-    call: { operation: 'place', input: null },
+    call: { operation: 'place', input: true },
     deferred,
     reset: () => {
       database = memoryDatabase()
@@ -300,7 +295,7 @@ test.each([false, true])('crashTest passes an operation that defers further call
     state: () => database.values(),
   })
   report.assert()
-  expect(database.value('confirmed')).toBe(database.value('placed'))
+  expect(database.values()).toEqual(new Map([['placed', deferred ? 1 : 2]]))
 })
 
 test.each([false, true])('crashTest passes a correct service under fake timers (deferred: %s)', async (deferred) => {
