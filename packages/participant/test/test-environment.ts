@@ -364,15 +364,11 @@ export class TestEnvironment {
     )
   }
 
-  /** The results of calls that the client got, without the fields `takesLastCall` and `locked`. */
+  /** The results of calls that the client got, without the field `takesLastCall`. */
   get results(): CallResult['result'][] {
     return this.answers.flatMap(({ message }) => {
       if (message.type !== 'result') return []
-      const {
-        takesLastCall: _,
-        locked: __,
-        ...result
-      } = { takesLastCall: undefined, locked: undefined, ...message.result }
+      const { takesLastCall: _, ...result } = { takesLastCall: undefined, ...message.result }
       return [result as CallResult['result']]
     })
   }

@@ -5,7 +5,7 @@ import { root } from '../common/checkout.ts'
 import { features } from './cases.ts'
 
 test('every case passes its audit on both databases, and has a row with its figures', async () => {
-  const args = ['run', '--silent', 'bench', '--', 'features', '--quick', '--database', 'postgres,mysql']
+  const args = ['run', '--silent', 'lab', '--', 'bench', 'features', '--quick', '--database', 'postgres,mysql']
   const { stdout } = await promisify(execFile)('npm', args, { cwd: root })
   const rows = stdout.trim().split('\n').slice(2)
   const expectedRows = Object.values(features).flatMap(({ cases, hasDatabase }) =>
