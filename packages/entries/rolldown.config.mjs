@@ -81,7 +81,8 @@ export default function load() {
   throw new Error('LMDB has no binary for ' + process.platform + ' on ' + process.arch + ': was it installed without optional dependencies?', { cause: errors[0] })
 }`
 
-const ifNodeIsOld = (fail) => `{ const why = (${whyNodeIsOld})('${manifest.engines.node}'); if (why) { ${fail} } }`
+const ifNodeIsOld = (fail) =>
+  `{ const why = (${whyNodeIsOld.toString()})('${manifest.engines.node}'); if (why) { ${fail} } }`
 // Other runtimes claim some version of Node, and get their own message later.
 const throwIfOld = ifNodeIsOld('if (!process.versions.bun && !process.versions.deno) throw new Error(why)')
 const exitIfOld = ifNodeIsOld('console.error(why); process.exit(1)')

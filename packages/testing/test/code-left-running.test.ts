@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { afterCommit, connect, outside, type Transaction, type Verdict } from '@verdict/client'
+import { afterCommit, connect, type Transaction, type Verdict } from '@verdict/client'
 import { leftBehindMs, maxHeldQueries } from '@verdict/context'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { systemClock } from '@verdict/runtime'

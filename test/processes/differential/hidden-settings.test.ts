@@ -166,7 +166,9 @@ test.for([
 
 test('the local setting of a query ends with it after the route has responded', async () => {
   let background: Promise<unknown> | undefined
-  await route.inTransaction(async () => void (background = send(['select 1', flagged, read])))
+  await route.inTransaction(async () => {
+    background = send(['select 1', flagged, read])
+  })
   expect(await background).toEqual([nothing])
 })
 

@@ -9,7 +9,7 @@ import {
   type SimulatedSession,
 } from '@verdict/testing'
 import { z } from 'zod'
-import { type CrashKit } from '../../../../test/crash-points/crash-kits.ts'
+import type { CrashKit } from '../../../../test/crash-points/crash-kits.ts'
 
 export interface Debit {
   readonly account: string

@@ -188,6 +188,7 @@ test('crashTest takes the methods of a class as stand-ins', async () => {
       return cents + this.fee
     }
   }
+  // @ts-expect-error A class has no index signature, but JavaScript can pass an instance.
   const report = await tryStock(crashTest, rightly, { standIns: { ledger: new FakeLedger() } })
   expect(report.faults).toEqual([])
 })
