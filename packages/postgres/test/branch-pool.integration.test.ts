@@ -176,7 +176,7 @@ describe('a COMMIT beside a statement that fails', () => {
   test('fails if it comes afterwards, and the branch is refused', async () => {
     const [one, other] = [await pool.connect(), await pool.connect()]
     for (const client of [other, one]) await client.query('begin')
-    await one.query('select from account')
+    await one.query(debit)
     await expect(other.query('select 1/0')).rejects.toThrow('division by zero')
     await expect(one.query('commit')).rejects.toMatchObject({ cause: { message: 'division by zero' } })
     for (const client of [other, one]) expect(await client.query('rollback')).toMatchObject({ command: 'ROLLBACK' })

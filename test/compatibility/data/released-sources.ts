@@ -80,8 +80,9 @@ export async function startRelease<C extends Commands>(
  */
 export function checkOutSources(commit: string | undefined, folder: string): void {
   if (commit === undefined) {
-    for (const path of globSync('packages/*/{package.json,src}', { cwd: root }))
-      cpSync(join(root, path), join(folder, path), { recursive: true })
+    const [from, to] = [join(root, 'packages'), join(folder, 'packages')]
+    for (const path of globSync('*/{package.json,src}', { cwd: from }))
+      cpSync(join(from, path), join(to, path), { recursive: true })
   } else {
     const paths = [':(glob)packages/*/package.json', ':(glob)packages/*/src/**']
     const input = execFileSync('git', ['archive', commit, ...paths], { cwd: root, maxBuffer: 64 * 1024 * 1024 })

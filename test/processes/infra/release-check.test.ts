@@ -336,7 +336,8 @@ test.each(['2.9.10', '2.15'])('the two checks together run the NATS tests and al
 })
 
 test('the long run has all mutants, and the property tests', () => {
-  expect(argsOf(long, 'mutants')).toEqual(Array.from({ length: 8 }, (_, index) => `--share=${index + 1}/8`))
+  const shares = Array.from({ length: 8 }, (_, index) => ['mutants', `--share=${index + 1}/8`])
+  expect(argsOf(long, 'mutants')).toEqual(shares.flat())
   expect(argsOf(long, 'properties')).toContain('packages/lmdb/test/job-index.test.ts')
 })
 

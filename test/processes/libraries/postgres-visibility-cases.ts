@@ -196,14 +196,14 @@ export function testVisibility(isIncluded: (library: string) => boolean): void {
         await transaction(work, { waitForCommits: 'never' })
       })
 
-      test('aborts the transaction if it is not awaited', async () => {
+      test('waits for a stuck commit even if it is not awaited, and then aborts the transaction', async () => {
         const work = async (): Promise<void> => {
           await query(read)
           await outside(() => commitLate(shop, query, true))
           await lockStock()
           void query(read)
         }
-        await expect(transaction(work)).rejects.toThrow(/await/i)
+        await expect(transaction(work)).rejects.toMatchObject({ reason: { code: 'lock-timeout', retryable: true } })
       })
     })
 

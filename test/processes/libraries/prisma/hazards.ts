@@ -224,15 +224,15 @@ export function testHazards(kit: PrismaKit, bank: Bank, way: 'a pool' | 'an addr
     expect(order).toEqual(['inside', 'beside'])
   })
 
-  test('a forgotten await aborts the transaction', async () => {
+  test('a query without an await commits with the transaction', async () => {
     let forgotten: Promise<unknown> | undefined
     const work = async (): Promise<void> => {
       await create(prisma, 'a')
       forgotten = create(prisma, 'b').catch(ignore)
     }
-    await expect(commit(work)).rejects.toMatchObject({ code: 'transaction-aborted' })
+    await commit(work)
+    expect(await bank.ids()).toBe('a,b')
     await forgotten
-    expect(await bank.ids()).toBe('')
   })
 
   test.each([

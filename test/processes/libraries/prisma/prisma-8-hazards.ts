@@ -173,15 +173,15 @@ export function testPrisma8(kit: Prisma8Kit, bank: Bank, way: 'a pool' | 'an add
     expect(await bank.ids()).toBe('b,c')
   })
 
-  test('a forgotten await aborts the transaction', async () => {
+  test('a query without an await commits with the transaction', async () => {
     let forgotten: Promise<unknown> | undefined
     const work = async (): Promise<void> => {
       await add(db, 'a')
       forgotten = add(db, 'b').catch(ignore)
     }
-    await expect(commit(work)).rejects.toMatchObject({ code: 'transaction-aborted' })
+    await commit(work)
+    expect(await bank.ids()).toBe('a,b')
     await forgotten
-    expect(await bank.ids()).toBe('')
   })
 
   test.each([
