@@ -89,8 +89,6 @@ export const floorTrigger: string = `comment on table verdict.branch is 'Branche
 
 export const floorMigration: string = `${floorTable};\n  ${floorTrigger}`
 
-const cancelledWait = 'The wait for the synchronous standby was cancelled. The clean-up will be repeated.'
-
 const digits = 7 // 32 bits in base 32
 
 /** Raises the floor of a group. Returns whether it was lower before. */
@@ -100,7 +98,6 @@ export const raiseFloor: StoreRequest<Connection, 'raiseFloor'> = async (connect
       on conflict (participant, group_id) do update set epoch = excluded.epoch where known.epoch < excluded.epoch`,
     values: [participant, group, floor.toString(32).padStart(digits, '0')],
   })
-  if (connection.unconfirmed) throw new Error(cancelledWait)
   return rowCount === 1 ? 'raised' : 'stood'
 }
 
@@ -139,7 +136,8 @@ export const deletePage: DeletePage<Connection> = async (connection, participant
     values: [participant, after, before, limit],
   })
   // The group counts a swept row as an acknowledgement of its commit (rule R13).
-  if (rows.some(({ isLogged }) => isLogged) && !(await confirmSeen(connection))) throw new Error(cancelledWait)
+  if (rows.some(({ isLogged }) => isLogged) && !(await confirmSeen(connection)))
+    throw new Error('The wait for the synchronous standby was cancelled. The clean-up will be repeated.')
   return rows
 }
 
