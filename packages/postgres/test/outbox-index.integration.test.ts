@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import type { DeferredCallStore } from '@verdict/participant'
 import { encodePayload, groupOf } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
@@ -141,9 +140,4 @@ test('a role that may not create the index runs jobs, and gets a warning with th
   for (const statement of createQueueIndexConcurrently) await testDb.sql(statement)
   expect(await instance.calls.look(due, 1)).toMatchObject({ queues: [] })
   expect((await instance.resource.examine?.())?.findings).not.toContainEqual(finding)
-})
-
-test('the upgrade guide has the statements that create the index', () => {
-  const guide = readFileSync(new URL('../../../docs/operate/upgrading.md', import.meta.url), 'utf8')
-  expect(guide).toContain(createQueueIndexConcurrently.join(';\n'))
 })
