@@ -26,7 +26,7 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
     },
     snapshots: { what: 'measures what snapshots cost the transfers beside them', run: transfer, flag: '--snapshots' },
     capacity: {
-      what: 'measures the CPU time, memory and disk space that one group needs under load',
+      what: 'compares the rate, CPU time and disk space of one group with those of etcd',
       run: () => import('./capacity/capacity.ts'),
     },
     failover: {

@@ -1,54 +1,70 @@
-/** What a transaction costs one group, apart from any database. `npm run lab -- bench capacity --help`. */
+/** What a decision costs one group, apart from any service or database. `npm run lab -- bench capacity --help`. */
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { loadavg, tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { Cluster, canRunServers } from '../../../../infra/servers/cluster.ts'
+import { canRunServers } from '../../../../infra/servers/cluster.ts'
 import { Guard } from '../../../../infra/servers/process.ts'
-import { median, spreadOf, textOf } from '../common/median.ts'
-import { parseCount, parsePositive, UsageError } from '../common/options.ts'
-import { fillStores, storeBytes } from './fill-stores.ts'
-import { LoadedGroup, type Measured, mainThread } from './loaded-group.ts'
+import { verdictArguments } from '../../../../infra/servers/verdict.ts'
+import { root } from '../common/checkout.ts'
+import { measure, type Write } from '../common/closed-loop.ts'
+import { parseCount, parseCounts, parsePositive, UsageError } from '../common/options.ts'
+import { installProject, packedFile } from '../features/projects.ts'
+import { EtcdSystem } from './etcd-system.ts'
+import type { System } from './system.ts'
+import { printHeadings, printRatios, printRow } from './table.ts'
+import { type Turn, takeTurn } from './turn.ts'
+import { VerdictSystem } from './verdict-system.ts'
 
-const usage = `npm run lab -- bench capacity [--in-flight 64] [--rounds 3] [--max-records 3000000] [--scale 1]
+const usage = `npm run lab -- bench capacity [--before PATH] [--systems verdict,etcd] [--in-flight 1,32,1000] [--rounds 3]
+                              [--seconds 3] [--warm-up 15000] [--sources] [--profile FOLDER] [--verbose]
 
-Runs three processes of verdict server, a caller (orders), and two participants without a database (inventory and
-payments). Prints the rate, the CPU time of each process for a transaction, its memory, and the size of the stores.
-Three such groups take turns:
+Compares three processes of verdict server, with TLS and tokens, with three members of etcd, with TLS. The systems take
+turns. A light generator plays a caller and two participants on the wire, and a transaction lasts until both have
+applied it. For etcd, a decision is one write that creates a key if it is absent.
 
-  base       new stores, and one instance of each service
-  instances  ten instances of each service
-  records    stores with an hour's records at the rate of base, which expire at that rate
+It prints the medians of the rate, the latency and the CPU time of a decision, and at the end the bytes that a replica
+stores for one, without the log. "sum" is the CPU time of the leader, both followers and all NATS servers, and "its
+main" is the leader's main thread. The caller asks for the votes itself, so "prepares" counts the requests that the
+leader sent again. "repeats" counts the commits that the caller sent again after 5 s.
 
---max-records shortens the retention if an hour has more records, because a million take about a minute to write.
---scale multiplies the warm-up, the duration of a turn and the number of records. Use 0.1 to try the command.
-It needs Linux, nats-server, and 3 GB in the temporary folder for each million records.
+After each turn, all replicas must have settled everything, and a sample of the commits is looked up. The keys of etcd
+are counted. A turn with an election is repeated.
+
+  --before     adds the system "before", from a tarball or a checkout. Both versions are packed and installed.
+  --systems    any of verdict, before and etcd. etcd comes from PATH, or else from Debian.
+  --warm-up    the decisions of each system before the first turn
+  --sources    runs this checkout from its sources, which starts sooner but is not comparable with a package
+  --profile    adds a turn for each number in flight, and writes a CPU profile of the leader's main thread
+  --verbose    also prints each turn
+
+For a short run, use --systems verdict --in-flight 32 --rounds 1 --warm-up 5000. It needs Linux and nats-server.
 `
 
 const { values } = parseArgs({
   options: {
-    'in-flight': { type: 'string', default: '64' },
+    before: { type: 'string' },
+    systems: { type: 'string' },
+    'in-flight': { type: 'string', default: '1,32,1000' },
     rounds: { type: 'string', default: '3' },
-    'max-records': { type: 'string', default: '3000000' },
-    scale: { type: 'string', default: '1' },
+    seconds: { type: 'string', default: '3' },
+    'warm-up': { type: 'string', default: '15000' },
+    sources: { type: 'boolean', default: false },
+    profile: { type: 'string' },
+    verbose: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 })
-const inFlight = parseCount('--in-flight', values['in-flight'])
+const levels = parseCounts('--in-flight', values['in-flight'])
 const rounds = parseCount('--rounds', values.rounds)
-const maxRecords = parseCount('--max-records', values['max-records'])
-const scale = parsePositive('--scale', values.scale)
-if (scale > 1) throw new UsageError(`--scale has "${scale}": expected at most 1. For a longer run, raise --rounds.`)
+const turnMs = 1_000 * parsePositive('--seconds', values.seconds)
+const warmUpDecisions = parseCount('--warm-up', values['warm-up'], 0)
+const available = ['verdict', ...(values.before === undefined ? [] : ['before']), 'etcd']
+const names = [...new Set(values.systems?.split(',') ?? available)]
+if (!names.every((name) => available.includes(name)))
+  throw new UsageError(`--systems has "${values.systems}": expected verdict, etcd, or with --before also before.`)
 
-/** V8 keeps compiling for about this many transactions. */
-const warmUpTransactions = 12_000 * scale
-/** One epoch, so that each turn includes the expiry of one epoch's records. */
-const turnMs = 10_000 * scale
-const warmUpStepMs = 2_000
-const epochsPerMinute = 6
-
-interface Variant {
-  readonly name: string
-  readonly group: LoadedGroup
-  readonly turns: Measured[]
-}
+const warmUp = { inFlight: 64, turnMs: 1_000 }
 
 if (values.help) process.stdout.write(usage)
 else if (process.platform === 'linux' && canRunServers()) await bench()
@@ -56,86 +72,71 @@ else throw new UsageError('This benchmark needs Linux and nats-server, and NATS_
 
 async function bench(): Promise<void> {
   await using stack = new AsyncDisposableStack()
-  const base = await startVariant(stack, 'base', 1)
-  const first = await base.group.measure(inFlight, turnMs)
-  report(`base, alone: ${describe(first)}`)
-  // The stores are filled before the next group starts, so that fewer warm processes have to wait.
-  const records = await startVariant(stack, 'records', 1, Math.ceil((first.perSecond * turnMs) / 1_000))
-  const variants = [base, await startVariant(stack, 'instances', 10), records]
-  // The order is fixed, so that every group waits equally long for its turn.
-  for (let round = 1; round <= rounds; round += 1)
-    for (const { name, group, turns } of variants) {
-      await group.measure(inFlight, warmUpStepMs * scale) // V8 shrinks the heap of a process that waits
-      const measured = await group.measure(inFlight, turnMs)
-      turns.push(measured)
-      report(`round ${round}, ${name}: ${describe(measured)}`)
-      if (measured.failed > 0) process.exitCode = 1
+  const folder = mkdtempSync(join(tmpdir(), 'verdict-capacity-'))
+  const guard = new Guard('KILL', folder) // an interrupted run must not leave gigabytes behind
+  stack.defer(() => {
+    rmSync(folder, { recursive: true, force: true })
+    guard.release()
+  })
+  // Packing blocks this process, so it comes before the first connection.
+  const starts = names.map((name) => prepare(name, folder))
+  const systems: System[] = []
+  for (const start of starts) systems.push(await start(stack))
+  for (const system of systems)
+    for (let done = 0; done < warmUpDecisions;)
+      done += (await takeTurn(system, warmUp.inFlight, warmUp.turnMs)).decisions
+  for (const inFlight of levels) await compare(systems, inFlight)
+  console.log()
+  for (const system of systems)
+    console.log(`${system.name} stores ${(await system.storedBytes()).toFixed(0)} bytes for a decision.`)
+  console.log(`The load average is ${loadavg()[0]?.toFixed(1)}.`)
+}
+
+/** Installs a system, and returns the function that starts it. */
+function prepare(name: string, parent: string): (stack: AsyncDisposableStack) => Promise<System> {
+  const folder = join(parent, name)
+  if (name === 'etcd') return (stack) => EtcdSystem.start(stack, folder)
+  const install = (source: string): readonly string[] => [
+    join(installProject(packedFile(source, parent), parent).folder, 'node_modules/verdict/dist/bin.cjs'),
+  ]
+  const source = name === 'before' ? resolve(values.before ?? '') : root
+  const program = name === 'verdict' && values.sources ? verdictArguments : install(source)
+  return (stack) => VerdictSystem.start(stack, { name, program, folder, canProfile: values.profile !== undefined })
+}
+
+async function compare(systems: readonly System[], inFlight: number): Promise<void> {
+  const turns = new Map(systems.map(({ name }): [string, Turn[]] => [name, []]))
+  printHeadings(inFlight)
+  // The order is fixed, so that every system waits equally long for its turn. Round 0 adapts V8 to the new load.
+  for (let round = 0; round <= rounds; round += 1)
+    for (const system of systems) {
+      const turn = await takeTurn(system, inFlight, round === 0 ? turnMs / 3 : turnMs)
+      if (turn.failed > 0) process.exitCode = 1
+      if (round > 0) turns.get(system.name)?.push(turn)
+      if (values.verbose) printRow(`${round} ${system.name}`, [turn])
     }
-  for (const variant of variants) await summarize(variant, base)
-}
-
-async function startVariant(
-  stack: AsyncDisposableStack,
-  name: string,
-  instances: number,
-  recordsPerEpoch = 0,
-): Promise<Variant> {
-  const minutes = Math.min(60, Math.ceil(maxRecords / (recordsPerEpoch * epochsPerMinute)))
-  const cluster = stack.use(await Cluster.create(undefined, { retentionMs: minutes * 60_000 }))
-  const guard = new Guard('KILL', cluster.folder) // an interrupted run must not leave gigabytes behind
-  stack.defer(() => guard.release())
-  if (recordsPerEpoch > 0) {
-    report(`${name}: filling the stores for a retention of ${minutes} minutes`)
-    const records = await fillStores(cluster.members, recordsPerEpoch)
-    const bytes = median(cluster.members.map(storeBytes))
-    report(`${name}: ${records} records take ${mebibytes(bytes)}, or ${Math.round(bytes / records)} bytes each`)
+  for (const [name, own] of turns) printRow(name, own)
+  for (const [name, other] of [
+    ['verdict', 'before'],
+    ['verdict', 'etcd'],
+    ['before', 'etcd'],
+  ] as const) {
+    const [ours, theirs] = [turns.get(name), turns.get(other)]
+    if (ours && theirs) printRatios(`${name} / ${other}`, ours, theirs)
   }
-  const group = await LoadedGroup.start(stack, cluster, { instances, oldRowsPerEpoch: recordsPerEpoch })
-  report(`${name}: warming up`)
-  while (group.committed < warmUpTransactions) await group.measure(inFlight, warmUpStepMs)
-  return { name, group, turns: [] }
+  for (const system of systems)
+    if (values.profile !== undefined && system instanceof VerdictSystem) await profile(system, inFlight, values.profile)
 }
 
-async function summarize({ name, group, turns }: Variant, base: Variant): Promise<void> {
-  type Figure = (turn: Measured) => number
-  const cpuOf =
-    (part: string): Figure =>
-    ({ cpuMs }) =>
-      cpuMs.get(part) ?? Number.NaN
-  const ratio = (figure: Figure): string =>
-    textOf(spreadOf(turns.map((turn, round) => figure(turn) / figure(base.turns[round] ?? turn))))
-  const rate: Figure = ({ perSecond }) => perSecond
-  console.log(`\n${name}: ${median(turns.map(rate)).toFixed(0)} a second, ${ratio(rate)} of base`)
-  printRow('', 'CPU ms', 'relative to base', 'relative to orders', 'MiB (with files)')
-  for (const [part, memory] of [[mainThread, ''] as const, ...(await group.memory())]) {
-    const cpu = cpuOf(part)
-    const toCaller = turns.map((turn) => cpu(turn) / cpuOf('orders')(turn))
-    printRow(part, textOf(spreadOf(turns.map(cpu))), ratio(cpu), textOf(spreadOf(toCaller)), memory)
+async function profile(system: VerdictSystem, inFlight: number, folder: string): Promise<void> {
+  mkdirSync(folder, { recursive: true })
+  const file = resolve(folder, `${system.name}-${inFlight}.cpuprofile`)
+  let decisions = 0
+  const count: Write = (whenAnswered) => {
+    decisions += 1
+    system.decide(whenAnswered)
   }
-  const bound = 1_000 / median(turns.map(cpuOf(mainThread)))
-  console.log(`Extrapolated: the ${mainThread} fills one core at ${bound.toFixed(0)} a second.`)
-  const bytes = median(group.cluster.members.map(storeBytes))
-  console.log(`After ${group.committed} commits, a store takes ${mebibytes(bytes)}, including its log.`)
-}
-
-function describe({ perSecond, failed, cpuMs }: Measured): string {
-  const costs = [...cpuMs].map(([part, ms]) => `${part} ${ms.toFixed(3)}`)
-  return `${perSecond.toFixed(0)} a second, ${failed} failed; CPU ms: ${costs.join(', ')}`
-}
-
-function report(text: string): void {
-  console.log(`${process.uptime().toFixed(0).padStart(3)} s  ${text}`)
-}
-
-function printRow(...cells: readonly string[]): void {
-  console.log(
-    cells
-      .map((cell) => cell.padEnd(22))
-      .join('')
-      .trimEnd(),
-  )
-}
-
-function mebibytes(bytes: number): string {
-  return `${Math.round(bytes / 2 ** 20)} MiB`
+  await system.profile(file, () => measure(count, { inFlight, warmUpMs: 0, measureMs: turnMs }))
+  await system.audit()
+  console.log(`${file} has the profile of ${decisions} decisions.`)
 }

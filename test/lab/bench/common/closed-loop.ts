@@ -2,7 +2,7 @@ import { createHistogram } from 'node:perf_hooks'
 import type { Measured, Round } from './generator-process.ts'
 
 /** Answers still missing so long after the end of a round are lost: what was measured cannot be trusted then. */
-const patienceMs = 10_000
+const patienceMs = 60_000
 
 /** Writes, and reports to the callback whether the write succeeded. */
 export type Write = (whenAnswered: (isDone: boolean) => void) => void
