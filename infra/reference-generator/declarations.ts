@@ -1,5 +1,4 @@
 import { fileURLToPath } from 'node:url'
-import type { ParameterDeclaration, SignatureDeclaration } from 'typescript/ast'
 import {
   API,
   type Checker,
@@ -21,14 +20,6 @@ export interface Declared {
   readonly isType: boolean
   readonly doc: string
   readonly tags: ReadonlyMap<string, string>
-}
-
-/** One overload of a function, as its source has it. */
-export interface Signature {
-  /** Their names, without constraints. */
-  readonly typeParameters: readonly string[]
-  readonly parameters: readonly string[]
-  readonly result: string
 }
 
 /** A field of a message, as its type and doc comments have it. */
@@ -65,16 +56,9 @@ export class Declarations implements Disposable {
   }
 
   /** A function that a module exports, or a method of a type or class that it exports. */
-  functionOf(path: string, name: string, method?: string): { doc: string; signatures: readonly Signature[] } {
+  functionOf(path: string, name: string, method?: string): Declared {
     const exported = this.#symbolOf(path, name)
-    const symbol = method === undefined ? exported : this.#methodOf(exported, method)
-    const type = this.#checker.getTypeOfSymbol(symbol)
-    const overloads = type === undefined ? [] : this.#checker.getSignaturesOfType(type, SignatureKind.Call)
-    if (overloads.length === 0) throw new Error(`${symbol.name} of ${path} is not a function`)
-    return {
-      doc: this.#checker.getDocumentationCommentOfSymbol(symbol),
-      signatures: overloads.map(({ declaration }) => signatureOf(declaration?.resolve() as SignatureDeclaration)),
-    }
+    return this.#declared(method === undefined ? exported : this.#methodOf(exported, method))
   }
 
   /** The members of an object that a module exports. The type of each is its value. */
@@ -109,12 +93,6 @@ export class Declarations implements Disposable {
     if (type === undefined) throw new Error(`${name} of ${path} is no schema`)
     const field = this.#field(symbol, type, undefined)
     return { ...field, doc: field.doc || this.#docOf(type) }
-  }
-
-  /** The fields of a type that a module exports, with those inside them. */
-  fieldsOf(path: string, name: string): readonly Field[] {
-    const symbol = this.#symbolOf(path, name)
-    return this.#field(symbol, this.#checker.getDeclaredTypeOfSymbol(symbol), undefined).fields()
   }
 
   /** The members of a union that a module exports, by their `type`. */
@@ -239,8 +217,9 @@ export class Declarations implements Disposable {
   }
 
   #parametersOf(type: Type): string {
-    const [signature] = this.#checker.getSignaturesOfType(type, SignatureKind.Call)
-    return (signature?.getParameters() ?? []).map((one) => this.#nameOf(one)).join(', ')
+    const overloads = this.#checker.getSignaturesOfType(type, SignatureKind.Call).map((one) => one.getParameters())
+    const [longest = []] = overloads.toSorted((a, b) => b.length - a.length)
+    return longest.map((one) => this.#nameOf(one)).join(', ')
   }
 
   /** A parameter that is destructured has no name: the last word of its type stands for it. */
@@ -261,26 +240,6 @@ export class Declarations implements Disposable {
       : this.#checker.typeToString(type)
     return text.replace(/ \| undefined$/, '').replaceAll('"', "'")
   }
-}
-
-function signatureOf({ typeParameters, parameters, type }: SignatureDeclaration): Signature {
-  if (type === undefined) throw new Error('a function of the reference has no return type')
-  return {
-    typeParameters: typeParameters?.map(({ name }) => name.getText()) ?? [],
-    parameters: parameters.map(parameterOf),
-    result: oneLine(type.getText()),
-  }
-}
-
-/** A parameter as its caller sees it: a default makes it optional, and a destructured one is named `options`. */
-function parameterOf({ name, questionToken, initializer, type }: ParameterDeclaration): string {
-  const shown = name.getText().startsWith('{') ? 'options' : name.getText()
-  const isOptional = questionToken !== undefined || initializer !== undefined
-  return `${shown}${isOptional ? '?' : ''}: ${oneLine(type?.getText() ?? 'unknown')}`
-}
-
-function oneLine(source: string): string {
-  return source.replaceAll(/(?<=[<(])\s+|,?\s+(?=[>)])/g, '').replaceAll(/\s+/g, ' ')
 }
 
 /** What stands above the members of a union: above `| 'failing'`, or above an object whose `kind` is `'busy'`. */

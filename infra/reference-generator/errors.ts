@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Context } from './context.ts'
-import { anchorOf, code, paragraphs } from './markdown.ts'
+import { anchorOf, code, paragraphs, summary } from './markdown.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 /** The server's errors are private, and one has the name of a public class. */
@@ -23,14 +23,27 @@ function about(name: string, above: string): string {
 
 /** Classes of errors, each with its code, or with the codes of the type that its code has. */
 export function writeErrors(classes: readonly string[], context: Context): string {
-  const sections = classes.flatMap((name) => {
-    const [declaration = '', above = ''] =
-      new RegExp(`([\\s\\S]*)^(?:export )?class ${name} [\\s\\S]*?^}`, 'm').exec(text) ?? []
-    const [, type, own] = /^ {2}readonly code(?:: (\w+))?(?: = '(.*)')?$/m.exec(declaration.slice(above.length)) ?? []
-    const codes = own === undefined ? codesOf(type ?? name) : [{ code: own, doc: about(name, above) }]
-    return codes.map((one) => sectionOf(one.code, `${code(name)}: ${one.doc}`, name, context))
-  })
+  const sections = classes.flatMap((name) =>
+    codesOfClass(name).map((one) => sectionOf(one.code, `${code(name)}: ${one.doc}`, name, context)),
+  )
   return sections.join('\n\n')
+}
+
+/** The same as a short list, for errors whose messages have the remedy and do not link to the page. */
+export function writeErrorList(classes: readonly string[], { page }: Context): string {
+  const items = classes.flatMap((name) => {
+    const kind = classes.length === 1 ? '' : ` (${code(name)})`
+    return codesOfClass(name).map((one) => `- ${code(one.code)}${kind}: ${summary(one.doc.trim(), page)}`)
+  })
+  return items.join('\n')
+}
+
+function codesOfClass(name: string): readonly Omit<Code, 'retryable'>[] {
+  const match = new RegExp(`^(?:export )?class ${name} [\\s\\S]*?^}`, 'm').exec(text)
+  if (match === null) throw new Error(`no source has a class called ${name}`)
+  const above = text.slice(0, match.index)
+  const [, type, own] = /^ {2}readonly code(?:: (\w+))?(?: = '(.*)')?$/m.exec(match[0]) ?? []
+  return own === undefined ? codesOf(type ?? name) : [{ code: own, doc: about(name, above) }]
 }
 
 /**

@@ -1,9 +1,9 @@
-// What a typical service needs. The reference shows these options first, and marks the others as advanced.
+// What a typical service needs. The reference describes these options in full, and the others in one sentence.
 
-/** Options, by the type that heads their table. The options of other types are not divided. */
+/** Options, by the type that heads their table. */
 export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
-  ServiceOptions: ['name', 'database', 'http', 'routes', 'callers', 'calls', 'operations', 'migrate', 'paused'],
-  TransactionOptions: ['id', 'budgetMs', 'retry', 'about', 'signal'],
+  ServiceOptions: ['name', 'database', 'http', 'routes', 'callers', 'calls', 'operations', 'migrate'],
+  TransactionOptions: ['id', 'budgetMs', 'retry', 'about', 'signal', 'wait'],
   ParticipantSettings: [
     'lockTimeoutMs',
     'idleMs',
@@ -14,6 +14,18 @@ export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
     'totalCallsAtOnce',
     'callBudgetMs',
   ],
-  PostgresOptions: ['db', 'pool', 'connectionString', 'capacity'],
-  MysqlOptions: ['db', 'pool', 'uri', 'capacity'],
+  IdempotencyOptions: ['idempotencyKey', 'fingerprint'],
+  DeferredCallOptions: ['concurrency', 'budgetMs', 'attempts'],
+  PostgresOptions: ['db', 'capacity'],
+  MysqlOptions: ['db', 'capacity'],
+  Rehearsal: ['reset', 'run', 'check', 'repeat'],
+  CrashTest: ['define', 'call', 'reset', 'state'],
+}
+
+const addressOptions = ['host', 'port', 'user', 'password', 'database', 'ssl']
+
+/** Options that have no row, because they work as in the driver, or have no effect. */
+export const omittedOptions: Readonly<Record<string, readonly string[]>> = {
+  PostgresOptions: [...addressOptions, 'strict'],
+  MysqlOptions: [...addressOptions, 'strict'],
 }

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { Context } from './context.ts'
-import type { Signature } from './declarations.ts'
-import { paragraphs } from './markdown.ts'
+import { code, paragraphs } from './markdown.ts'
 import { entryOf, homeOf, indexOf } from './packages.ts'
 
 /** The type check of the repository compiles this file. */
@@ -13,32 +12,18 @@ const variables: Readonly<Record<string, string>> = { Verdict: 'verdict', Transa
 /** A doc comment may end a sentence with a short example. The page has the compiled example instead. */
 const inlineExample = /:\s+`[^`]*\([^`]*`\./g
 
-/** A longer signature gets one line for each parameter. */
-const maxLineLength = 120
-
-/**
- * The description, the signatures and the example of a function or a method, which is named as `refuse` or
- * `Verdict.join`.
- */
+/** The parameters, the description and the example of a function or a method, named as `refuse` or `Verdict.join`. */
 export function writeFunction([path = '']: readonly string[], { page, declarations }: Context): string {
   const [name = '', method] = path.split('.')
   const home = homeOf(name, declarations)
-  const { doc, signatures } = declarations.functionOf(indexOf(home), name, method)
+  const { doc, usage } = declarations.functionOf(indexOf(home), name, method)
   const variable = variables[name]
-  const callee = method === undefined ? `function ${name}` : `${variable ?? name}.${method}`
   const imports = variable === undefined ? `import { ${name} } from '${entryOf(home)}'\n\n` : ''
   return [
+    code(method === undefined ? usage : `${variable ?? name}.${usage}`),
     paragraphs(doc.replaceAll(inlineExample, '.'), page),
-    program(signatures.map((signature) => format(callee, signature)).join('\n')),
-    program(imports + exampleOf(path)),
+    `\`\`\`ts\n${imports}${exampleOf(path)}\n\`\`\``,
   ].join('\n\n')
-}
-
-function format(callee: string, { typeParameters, parameters, result }: Signature): string {
-  const start = typeParameters.length === 0 ? callee : `${callee}<${typeParameters.join(', ')}>`
-  const line = `${start}(${parameters.join(', ')}): ${result}`
-  if (line.length <= maxLineLength) return line
-  return [`${start}(`, ...parameters.map((parameter) => `  ${parameter},`), `): ${result}`].join('\n')
 }
 
 /**
@@ -50,8 +35,4 @@ function exampleOf(path: string): string {
     new RegExp(`^ {2}(?:async )?'?${path}'?\\(\\) \\{\\n([\\s\\S]*?)\\n {2}\\},`, 'm').exec(examples) ?? []
   if (body === undefined) throw new Error(`reference-examples.ts has no example of ${path}`)
   return body.replace(/\n {4}return \w+$/, '').replaceAll(/^ {4}/gm, '')
-}
-
-function program(text: string): string {
-  return `\`\`\`ts\n${text}\n\`\`\``
 }

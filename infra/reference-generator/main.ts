@@ -1,4 +1,4 @@
 import { writeFileSync } from 'node:fs'
 import { writePages } from './pages.ts'
 
-for (const [path, text] of await writePages()) writeFileSync(new URL(`../../${path}`, import.meta.url), text)
+for (const [path, text] of writePages()) writeFileSync(new URL(`../../${path}`, import.meta.url), text)

@@ -4,17 +4,6 @@ export function table(columns: readonly string[], rows: readonly (readonly strin
   return [columns, columns.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 }
 
-/** Merges rows that follow each other and differ only in their first cell. */
-export function mergeRows(rows: readonly (readonly string[])[]): readonly (readonly string[])[] {
-  const merged: string[][] = []
-  for (const [first = '', ...rest] of rows) {
-    const last = merged.at(-1)
-    if (last !== undefined && rest.every((text, at) => text === last[at + 1])) last[0] += `, ${first}`
-    else merged.push([first, ...rest])
-  }
-  return merged
-}
-
 export function code(text: string): string {
   return `\`${text.replaceAll('|', '\\|')}\``
 }
@@ -32,6 +21,17 @@ export function cell(doc: string, page: string): string {
     )
 }
 
+/**
+ * A doc comment as a short cell: its first sentence, its warnings in bold, and the page that explains it. The editor
+ * shows the rest.
+ */
+export function summary(doc: string, page: string): string {
+  const sentences = doc.replaceAll(/\s+/g, ' ').split(/(?<=\.\**) (?=[A-Z`*])/)
+  const text = sentences.filter((sentence, at) => at === 0 || sentence.includes('**')).join(' ')
+  const [path] = /\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/.exec(doc) ?? []
+  return cell(path === undefined || text.includes(path) ? text : `${text} See ${path}.`, page)
+}
+
 /** A doc comment as the text of a page, without its examples. */
 export function paragraphs(doc: string, page: string): string {
   const parts = doc.replaceAll(/```[\s\S]*?```/g, '').split(/\n\s*\n/)
@@ -43,8 +43,10 @@ export function paragraphs(doc: string, page: string): string {
 
 const proseWidth = 100
 
-/** A code block, or a line that is a heading, a row of a table or an item of a list. Any other line is captured. */
-const blockOrProse = /^```[\s\S]*?^```$|^(?:#|\||- ).*|^(.+)/gm
+/**
+ * A code block, or a line that is a heading, a row of a table or a link of the contents. Any other line is captured.
+ */
+const blockOrProse = /^```[\s\S]*?^```$|^(?:#|\||- \[).*|^(.+)/gm
 
 /** A word, with its code spans and links whole, and with any following word that would begin a list or a heading. */
 const unbreakable = /(?:`[^`]*`|\[[^\]]*\]\([^)]*\)|\S| (?=(?:\d+[.)]|[-+*>#|]+)(?: |$)))+/g
@@ -53,10 +55,12 @@ const unbreakable = /(?:`[^`]*`|\[[^\]]*\]\([^)]*\)|\S| (?=(?:\d+[.)]|[-+*>#|]+)
 export function wrapProse(text: string): string {
   return text.replaceAll(blockOrProse, (block, prose: string | undefined) => {
     if (prose === undefined) return block
+    const indent = prose.startsWith('- ') ? '  ' : ''
     const lines: string[] = []
     for (const [word] of prose.matchAll(unbreakable)) {
       const last = lines.at(-1)
-      if (last === undefined || last.length + 1 + word.length > proseWidth) lines.push(word)
+      if (last === undefined) lines.push(word)
+      else if (last.length + 1 + word.length > proseWidth) lines.push(indent + word)
       else lines[lines.length - 1] = `${last} ${word}`
     }
     return lines.join('\n')

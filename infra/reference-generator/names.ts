@@ -2,9 +2,9 @@ import { globSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defaultSettings as participantDefaults } from 'verdict'
 import type { Context } from './context.ts'
-import type { Declarations, Declared, Field } from './declarations.ts'
-import { essentialOptions } from './essentials.ts'
-import { cell, code, link, table } from './markdown.ts'
+import type { Declarations, Declared } from './declarations.ts'
+import { essentialOptions, omittedOptions } from './essentials.ts'
+import { cell, code, link, summary, table } from './markdown.ts'
 import { homeOf, indexOf } from './packages.ts'
 
 const entries = fileURLToPath(new URL('../../packages/entries/src', import.meta.url))
@@ -14,14 +14,13 @@ const defaults: Readonly<Record<string, object>> = {
   ParticipantSettings: participantDefaults,
 }
 
+const anyOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })
+
 /** What every error has. */
 const ofErrors = new Set(['name', 'code', 'message', 'stack', 'cause'])
 
 /** Members that only `tx.local` uses. */
 const internalMembers = new Set(['RunningService.name', 'RunningService.accept'])
-
-/** A longer type says less than the doc comment. */
-const maxTypeLength = 100
 
 /** The options that `startService` has besides those of `ServiceOptions`, because their types depend on each other. */
 const operationOptions = ['operations', 'refusals', 'schedules', 'outbox']
@@ -48,25 +47,25 @@ export function writeEntries(_: readonly string[], { page }: Context): string {
   return table(['entry', 'description'], rows)
 }
 
-/** The options of a function. Several types are given together. Advanced options get a second table. */
+/** The options of a function. Several types are given together. Only the essential ones are described in full. */
 export function writeOptions(types: readonly string[], { page, declarations }: Context): string {
   const [type = ''] = types
-  const rows = optionRows(type, membersOf(types, declarations), page)
-  const columns = optionColumns(type)
-  const essential = essentialOptions[type]?.map(code)
-  if (essential === undefined) return table(columns, rows)
-  const usual = rows.filter(([name = '']) => essential.includes(name))
+  const members = membersOf(types, declarations).filter(({ name }) => !omittedOptions[type]?.includes(name))
+  const essential = essentialOptions[type]
+  if (essential === undefined) return optionTable(type, members, page, summary)
+  const usual = members.filter(({ name }) => essential.includes(name))
   if (usual.length !== essential.length) throw new Error(`${type} lacks one of ${essential.join(', ')}`)
-  const advanced = rows.filter((row) => !usual.includes(row))
+  const advanced = members.filter((one) => !usual.includes(one))
+  const first = optionTable(type, usual, page, type in defaults ? summary : cell)
+  if (advanced.length === 0) return first
   if (type in defaults) {
     // An editor shows what a setting means, but not a default that is data.
-    const list = advanced.map(([name, , value]) => `${name} (${value})`).join(', ')
+    const list = advanced.map((one) => `${code(one.name)} (${defaultOf(one, type)})`).join(', ')
     const others = 'The other settings rarely need a change, and their doc comments explain them.'
-    return `${table(columns, usual)}\n\n${others} Their defaults are: ${list}.`
+    return `${first}\n\n${others} Their defaults are: ${list}.`
   }
-  return [table(columns, usual), 'Most services do not need the advanced options:', table(columns, advanced)].join(
-    '\n\n',
-  )
+  const second = optionTable(type, advanced, page, summary)
+  return [first, 'The further options are:', second].join('\n\n')
 }
 
 /** The options of a type that another type lacks, and the names of those that both have: `LeadOptions LockOptions`. */
@@ -78,60 +77,58 @@ export function writeDifferences([type = '', base = '']: readonly string[], cont
   const own = members.filter((one) => !common.includes(one))
   const names = common.map(({ name }) => code(name)).join(', ')
   return [
-    ...(own.length > 0 ? [table(optionColumns(type), optionRows(type, own, page))] : []),
+    ...(own.length > 0 ? [optionTable(type, own, page, summary)] : []),
     `These options are the same as in ${link(code(base), sections.get(base) ?? '', page)}: ${names}.`,
   ].join('\n\n')
 }
 
-function optionColumns(type: string): readonly string[] {
-  return [code(type), 'type', 'default', '']
-}
-
 /** The required options come first. */
-function optionRows(type: string, members: readonly Declared[], page: string): readonly (readonly string[])[] {
-  const known = new Map<string, unknown>(Object.entries(defaults[type] ?? {}))
-  return members
+function optionTable(type: string, members: readonly Declared[], page: string, describe: typeof cell): string {
+  const rows = members
     .toSorted((a, b) => Number(a.isOptional) - Number(b.isOptional))
     .map((one) => {
-      const value = known.has(one.name) ? shown(one.name, known.get(one.name)) : one.tags.get('default')
-      if (value === undefined && one.isOptional) throw new Error(`${type}.${one.name} has no @default`)
-      return [code(one.name), typeOf(one), cell(literals(value ?? 'required'), page), cell(docOf(one, type), page)]
+      const value = cell(literals(defaultOf(one, type)), page)
+      const text = describe(docOf(one, type), page)
+      return [code(one.name), value, text + otherValues(one, `${value} ${text}`)]
     })
+  return table([code(type), 'default', ''], rows)
 }
 
-/** The type of an option. A long type is replaced by its kind. */
-function typeOf({ type }: Declared): string {
-  if (type === '') return 'function'
-  if (type.length <= maxTypeLength) return code(type)
-  if (type.endsWith('[]')) return 'array'
-  return type.startsWith('(') ? 'function' : 'object'
+function defaultOf({ name, tags, isOptional }: Declared, type: string): string {
+  const known = new Map<string, unknown>(Object.entries(defaults[type] ?? {}))
+  const value = known.has(name) ? shown(name, known.get(name)) : tags.get('default')
+  if (value === undefined && isOptional) throw new Error(`${type}.${name} has no @default`)
+  return value ?? 'required'
+}
+
+/** A sentence with the words that an option accepts, unless its row already names all of them. */
+function otherValues({ type }: Declared, row: string): string {
+  const values = type.split(' | ').filter((value) => /^'[a-z-]+'$/.test(value))
+  return values.every((value) => row.includes(value)) ? '' : ` It accepts ${anyOf.format(values.map(code))}.`
 }
 
 /** The methods and fields of an object that a service gets, without the methods that have their own sections. */
-export function writeMethods(types: readonly string[], { page, declarations, sections }: Context): string {
+export function writeMethods(types: readonly string[], context: Context): string {
+  return memberTable(types, context, cell)
+}
+
+/** The same in short form. */
+export function writeMembers(types: readonly string[], context: Context): string {
+  return memberTable(types, context, summary)
+}
+
+function memberTable(
+  types: readonly string[],
+  { page, declarations, sections }: Context,
+  describe: typeof cell,
+): string {
   const [type = ''] = types
   const members = membersOf(types, declarations).filter(({ name }) => !internalMembers.has(`${type}.${name}`))
   const isError = members.some(({ name }) => name === 'stack')
   const hasSection = (name: string): boolean => types.some((one) => sections.has(`${one}.${name}`))
   const own = members.filter(({ name }) => !hasSection(name) && !(isError && ofErrors.has(name)))
-  const rows = own.map((one) => [code(one.usage), cell(docOf(one, type), page)])
+  const rows = own.map((one) => [code(one.usage), describe(docOf(one, type), page)])
   return table([code(type), ''], rows)
-}
-
-/** The fields that a command prints with `--json`, as far as a doc comment explains them. */
-export function writeFields([type = '']: readonly string[], { page, declarations }: Context): string {
-  const explained = (fields: readonly Field[], path: string): readonly (readonly string[])[] =>
-    fields.flatMap((field) => [
-      ...(field.doc === '' ? [] : [[code(path + field.name), cell(field.doc, page)]]),
-      ...(field.isList ? explained(fieldsOfItems(field), `${path}${field.name}[].`) : []),
-    ])
-  return table([code(type), ''], explained(declarations.fieldsOf(indexOf('cli'), type), ''))
-}
-
-/** The fields of a list's items. Names are strings with a brand, whose methods are no fields. */
-function fieldsOfItems(list: Field): readonly Field[] {
-  const fields = list.fields()
-  return fields.some(({ name }) => name === 'charAt') ? [] : fields
 }
 
 function membersOf(types: readonly string[], declarations: Declarations): readonly Declared[] {

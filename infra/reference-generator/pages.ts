@@ -1,21 +1,19 @@
 import { globSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { writeComparison } from './comparison.ts'
 import { writeContents } from './contents.ts'
 import type { Context } from './context.ts'
 import { Declarations } from './declarations.ts'
-import { writeCodes, writeErrors } from './errors.ts'
+import { writeCodes, writeErrorList, writeErrors } from './errors.ts'
 import { writeExits } from './exits.ts'
 import { writeFaults } from './faults.ts'
 import { writeFunction } from './functions.ts'
 import { writeGuarantees } from './guarantees.ts'
 import { writeLimits } from './limits.ts'
 import { anchorOf, wrapProse } from './markdown.ts'
-import { writeDifferences, writeEntries, writeFields, writeMethods, writeNames, writeOptions } from './names.ts'
-import { runCommands, writeOutput } from './outputs.ts'
+import { writeDifferences, writeEntries, writeMembers, writeMethods, writeNames, writeOptions } from './names.ts'
 import { drawPictures } from './pictures.ts'
 import { writeSettings } from './settings.ts'
-import { writeMetrics, writeSpans, writeTelemetryData } from './telemetry.ts'
+import { writeMetrics, writeTelemetryData } from './telemetry.ts'
 import { writeWireMessages } from './wire.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -32,29 +30,26 @@ const writers: Readonly<Record<string, (subjects: readonly string[], context: Co
   options: writeOptions,
   differences: writeDifferences,
   methods: writeMethods,
-  fields: writeFields,
+  members: writeMembers,
   errors: writeErrors,
+  errorList: writeErrorList,
   codes: writeCodes,
   faults: writeFaults,
   guarantees: writeGuarantees,
   exits: writeExits,
   settings: writeSettings,
   limits: writeLimits,
-  output: writeOutput,
-  spans: writeSpans,
   metrics: writeMetrics,
-  comparison: writeComparison,
 }
 
 /** A generated part, between `<!-- reference: options ServeOptions -->` and `<!-- end -->`. */
 const part = /^(<!-- reference: (\w+)(.*) -->)\n[\s\S]*?^(<!-- end -->)$/gm
 
 /** Every picture and data file, and every page with generated parts, by its path, as the code has them now. */
-export async function writePages(): Promise<ReadonlyMap<string, string>> {
+export function writePages(): ReadonlyMap<string, string> {
   const paths = globSync(pagePatterns, { cwd: root }).map((path) => path.replaceAll('\\', '/'))
   const pages = paths.map((path) => [path, readFileSync(`${root}/${path}`, 'utf8')] as const)
   const sections = new Map(pages.flatMap(([path, text]) => sectionsOf(path, text)))
-  const outputs = await runCommands()
   using declarations = new Declarations()
   return new Map([
     ...drawPictures(),
@@ -64,7 +59,7 @@ export async function writePages(): Promise<ReadonlyMap<string, string>> {
       .filter(([, text]) => text.includes('<!-- reference: '))
       .map(([page, text]): [string, string] => [
         page,
-        writeParts({ page, text, declarations, sections, outputs, anchors: new Set() }),
+        writeParts({ page, text, declarations, sections, anchors: new Set() }),
       ]),
   ])
 }
@@ -84,7 +79,7 @@ function sectionsOf(path: string, text: string): [name: string, section: string]
   const written = text.replaceAll(part, '$1')
   return [
     ...written.matchAll(
-      /^##+ (.*)$|^<!-- reference: (?:(?:options|methods|function|errors) (.*) -->$|differences (\w+))/gm,
+      /^##+ (.*)$|^<!-- reference: (?:(?:options|methods|members|function|errors|errorList) (.*) -->$|differences (\w+))/gm,
     ),
   ].flatMap(([, heading, subjects, type]) => {
     if (heading !== undefined) anchor = anchorOf(heading)

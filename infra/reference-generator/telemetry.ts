@@ -1,9 +1,8 @@
 import { metrics } from '@verdict/protocol/telemetry'
 import { metrics as logMetrics } from '../../packages/raft/src/telemetry/names.ts'
 import emitted from '../../test/processes/telemetry/emitted.json' with { type: 'json' }
-import type { Context } from './context.ts'
 import type { Declarations, Declared } from './declarations.ts'
-import { cell, code, mergeRows, table } from './markdown.ts'
+import { code, table } from './markdown.ts'
 
 const names = 'packages/protocol/src/telemetry/names.ts'
 const logNames = 'packages/raft/src/telemetry/names.ts'
@@ -27,24 +26,20 @@ const spans = [...emitted.spans, ...furtherSpans].toSorted().map((line): Span =>
   return { name, package: home, kind, attributes: namesIn(attributes), events: namesIn(events) }
 })
 
-/** One row for each span whose name has a doc comment. The two ends of a request share a row. */
-export function writeSpans(_: readonly string[], { page, declarations }: Context): string {
+/** The spans, each with the doc comment of its name if it has one. */
+function describeSpans(declarations: Declarations): readonly (Span & { description: string | undefined })[] {
   const docs = docsOf(declarations, [names, 'spanNames'], [names, 'methods'])
   const docsOfPackages: Readonly<Record<string, ReadonlyMap<string, string>>> = {
     raft: docsOf(declarations, [logNames, 'spanNames']),
     postgres: docsOf(declarations, [statements, 'operations']),
   }
-  const rows = spans.flatMap((span) => {
-    const doc = (docsOfPackages[span.package] ?? docs).get(span.name.replace(/^.*\/(?!<)/, ''))
-    return doc === undefined ? [] : [[code(span.package), code(span.name), cell(doc, page)]]
-  })
-  return table(
-    ['Span', 'Package', 'Description'],
-    mergeRows(rows).map(([packages = '', name = '', doc = '']) => [name, packages, doc]),
-  )
+  return spans.map((span) => ({
+    ...span,
+    description: (docsOfPackages[span.package] ?? docs).get(span.name.replace(/^.*\/(?!<)/, '')),
+  }))
 }
 
-/** The text of telemetry.json: the attributes and events of every span, and what each of them means. */
+/** The text of telemetry.json: every span with its attributes and events, and what each of them means. */
 export function writeTelemetryData(declarations: Declarations): string {
   const eventDocs = docsOf(declarations, [names, 'spanEvents'], [logNames, 'proposerEvents'])
   const events = emitted.events.map((line) => {
@@ -53,26 +48,30 @@ export function writeTelemetryData(declarations: Declarations): string {
   })
   const own = docsOf(declarations, [names, 'spanAttributes'], [names, 'labels'], [logNames, 'spanAttributes'])
   const attributes = Object.fromEntries([...own, ...docsOf(declarations, [names, 'conventions'])])
-  return `${JSON.stringify({ attributes, events, spans }, null, 2)}\n`
+  return `${JSON.stringify({ attributes, events, spans: describeSpans(declarations) }, null, 2)}\n`
 }
 
+/** One row for each metric, with the attributes that it has in any package. */
 export function writeMetrics(): string {
   const all = [...Object.values(metrics), ...Object.values(logMetrics)]
-  const rows = emitted.metrics.map((line, at) => {
-    const [name = '', home = '', instrument = '', unit = '', attributes = ''] = line.split(' | ')
+  const lines = emitted.metrics.map((line) => line.split(' | '))
+  const rows = [...Map.groupBy(lines, ([name = '']) => name)].map(([name, ofPackages]) => {
+    const attributes = new Set(ofPackages.flatMap((line) => namesIn(line[4] ?? '')))
+    const own = [...attributes].filter((attribute) => !isImplied(attribute, name))
     const { description = '' } = all.find((one) => one.name === name)?.options ?? {}
-    const isRepeated = emitted.metrics[at - 1]?.startsWith(`${name} | `)
-    return [code(name), code(home), code(instrument), code(unit), listed(attributes), isRepeated ? '' : description]
+    return [code(name), ofPackages[0]?.[2] ?? '', own.toSorted().map(code).join(', '), description]
   })
-  return table(['Metric', 'Package', 'Instrument', 'Unit', 'Attributes', 'What it measures'], rows)
+  return table(['Metric', 'Instrument', 'Attributes', 'What it measures'], rows)
+}
+
+/** Whether all metrics with this prefix have the attribute, as the page says. */
+function isImplied(attribute: string, metric: string): boolean {
+  if (attribute === 'verdict.replica') return /^verdict\.(?:coordinator|raft)\./.test(metric)
+  return attribute === 'verdict.participant' && metric.startsWith('verdict.participant.')
 }
 
 function namesIn(list: string): readonly string[] {
   return list.split(', ').filter(Boolean)
-}
-
-function listed(list: string): string {
-  return namesIn(list).map(code).join(', ')
 }
 
 /** The doc comments of some objects by the texts that they have as values. */

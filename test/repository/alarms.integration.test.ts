@@ -7,6 +7,7 @@ import { metrics } from '@verdict/protocol/telemetry'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { debianProgram } from '../../infra/servers/programs.ts'
 import { metrics as logMetrics } from '../../packages/raft/src/telemetry/names.ts'
+import emitted from '../processes/telemetry/emitted.json' with { type: 'json' }
 import { type Source, sources } from './sources.ts'
 import { namesIn, tablesOf } from './tables.ts'
 
@@ -31,23 +32,16 @@ const endings: Readonly<Record<string, readonly string[]>> = {
 /** What Prometheus adds to each series, or to those of a histogram. */
 const ofPrometheus = ['job', 'instance', 'le']
 
-/**
- * Each series that the product has, with its labels. A run is compared with the table that says them by the tests of
- * telemetry.
- */
+/** Each series that the product has, with its labels. The tests of telemetry compare emitted.json with a real run. */
 const series = new Map<string, Set<string>>()
 const defined = new Set([...Object.values(metrics), ...Object.values(logMetrics)].map(({ name }) => name))
-for (const { section, rows } of tablesOf(page('docs/reference/telemetry.md')).filter(
-  ({ section }) => section === 'Metrics',
-)) {
-  for (const [metric, , instrument, , attributes] of rows) {
-    const [name = ''] = namesIn(metric)
-    if (!defined.has(name)) throw new Error(`${section} has ${name}, which is no more.`)
-    for (const ending of endings[namesIn(instrument)[0] ?? ''] ?? []) {
-      const labels = series.get(prometheusName(name) + ending) ?? new Set(ofPrometheus)
-      for (const label of namesIn(attributes)) labels.add(prometheusName(label))
-      series.set(prometheusName(name) + ending, labels)
-    }
+for (const line of emitted.metrics) {
+  const [name = '', , instrument = '', , attributes = ''] = line.split(' | ')
+  if (!defined.has(name)) throw new Error(`emitted.json has ${name}, which is no more.`)
+  for (const ending of endings[instrument] ?? []) {
+    const labels = series.get(prometheusName(name) + ending) ?? new Set(ofPrometheus)
+    for (const label of attributes.split(', ').filter(Boolean)) labels.add(prometheusName(label))
+    series.set(prometheusName(name) + ending, labels)
   }
 }
 

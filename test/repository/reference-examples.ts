@@ -9,6 +9,7 @@ import { DataSource } from 'typeorm'
 import * as undici from 'undici'
 import {
   afterCommit,
+  allowRefusal,
   type Contract,
   emitAfterCommit,
   type InDoubt,
@@ -97,6 +98,10 @@ export const examples = {
   },
   refuse() {
     if (left < 0) throw refuse('out-of-stock', { sku })
+  },
+  async allowRefusal() {
+    const response = await allowRefusal(402, () => fetch('http://payments:3000/charges', { method: 'POST' }))
+    if (response.status === 402) await pool.query("update orders set state = 'unpaid' where id = $1", [orderId])
   },
   afterCommit() {
     afterCommit(() => events.emit('placed', orderId))

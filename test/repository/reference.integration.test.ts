@@ -4,18 +4,22 @@ import * as lmdb from 'verdict/lmdb'
 import * as postgres from 'verdict/postgres'
 import * as raft from 'verdict/raft'
 import * as testing from 'verdict/testing'
-import { expect, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
+import { Declarations } from '../../infra/reference-generator/declarations.ts'
+import { homeOf, indexOf } from '../../infra/reference-generator/packages.ts'
 import { writePages } from '../../infra/reference-generator/pages.ts'
 import { sources, valueBehind } from './sources.ts'
-import { tablesOf } from './tables.ts'
 
 const pages = new Map(sources('docs/**/*.{md,svg,json}').map(({ path, text }) => [path, text]))
 
-test('pages have what `npm run reference` writes from the code', async () => {
-  for (const [path, text] of await writePages()) {
+test('pages have what `npm run reference` writes from the code', () => {
+  for (const [path, text] of writePages()) {
     expect(sources(path)[0]?.text, `run \`npm run reference\`: ${path} is not what the code says`).toBe(text)
   }
 })
+
+const declarations = new Declarations()
+afterAll(() => declarations[Symbol.dispose]())
 
 /** Constants that are defaults, with the package that has them. */
 test.each([
@@ -33,17 +37,9 @@ test.each([
   ['SimulatedResourceOptions', 'capacity', 'testing', 'defaultCapacity'],
   ['SimulatedResourceOptions', 'rowTimeoutMs', 'testing', 'defaultRowTimeoutMs'],
 ])('the doc comment of %s.%s has the default of the code', (type, option, home, constant) => {
-  const tables = [...pages.values()].flatMap((text) => tablesOf({ text }))
-  const rows = tables.filter(({ columns }) => columns[0] === `\`${type}\``).flatMap((table) => table.rows)
-  const [, , written = ''] = rows.find(([name]) => name === `\`${option}\``) ?? []
+  const member = declarations.membersOf(indexOf(homeOf(type, declarations)), type).find(({ name }) => name === option)
+  const written = member?.tags.get('default') ?? ''
   expect(written.split(/,? [a-z]/)[0]).toBe(valueBehind(`const ${constant} = `, home)?.toLocaleString('en'))
-})
-
-test('every option has a type', () => {
-  const tables = [...pages.values()].flatMap((text) => tablesOf({ text }))
-  const options = tables.filter(({ columns }) => columns[1] === 'type').flatMap(({ rows }) => rows)
-  expect(options.length).toBeGreaterThan(0)
-  expect(options.filter(([, type]) => type === '').map(([name]) => name)).toEqual([])
 })
 
 test('every error that a service can import is on the page of errors', () => {
@@ -64,7 +60,7 @@ test('every code of a warning has a heading on the page of errors', () => {
 
 test('no two headings of the page of errors have the same text, so each has its own anchor', () => {
   const headings = pages.get('docs/reference/errors.md')?.match(/(?<=^#+ ).*/gm) ?? []
-  expect(headings).toContain('`lock-timeout` (`LockTimeoutError`)')
+  expect(headings).toContain('`lease-lost` (`LeaseLost`)')
   expect(headings).toEqual([...new Set(headings)])
 })
 

@@ -16,7 +16,7 @@ import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../i
 import type { RunningDev } from '../src/dev/run.ts'
 import { logIn } from './console-login.ts'
 import { FakeGroup } from './fake-group.ts'
-import { documentedFields, fieldsIn } from './reference.ts'
+import { fieldsIn, releasedFields } from './reference.ts'
 import { inquireAboutNewerBranch } from './replica/newer-branch.ts'
 import { verdict } from './replica/replica.ts'
 
@@ -80,7 +80,7 @@ const own = ['--broker', 'own', '--port']
 test('verdict dev is enough for a transaction between two services, and Ctrl-C stops it', async () => {
   const dev = start(...own, String(await freePort()))
   const running = await dev.ready()
-  expect(fieldsIn(running)).toEqual(documentedFields('RunningDev'))
+  expect(fieldsIn(running)).toEqual(releasedFields.RunningDev)
   const { url } = running
   const run = ({ cents }: { cents: number }, { table }: SimulatedSession) => table.add('cents', cents)
   const close = (): never => {

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { initGroup } from '../src/commands/group-init.ts'
 import { runProgram } from '../src/program.ts'
 import { withGroupClient } from '../src/requests/connection.ts'
-import { documentedFields, fieldsIn } from './reference.ts'
+import { fieldsIn, releasedFields } from './reference.ts'
 
 const manifest: Manifest = makeManifest('main', ['n1', 'n2', 'n3'], new SeededRandom(1))
 
@@ -50,8 +50,8 @@ describe('verdict group init', () => {
       expect((await identifyLmdbStore(join(target, replica)))?.consensus).toBe(consensus)
   })
 
-  test('prints the fields that the reference lists', async () => {
-    expect(fieldsIn(await initGroup(manifest, target))).toEqual(documentedFields('MadeGroup'))
+  test('prints the released fields', async () => {
+    expect(fieldsIn(await initGroup(manifest, target))).toEqual(releasedFields.MadeGroup)
   })
 
   test('accepts an existing empty folder', async () => {

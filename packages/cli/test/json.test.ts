@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { FakeGroup } from './fake-group.ts'
-import { documentedFields } from './reference.ts'
+import { releasedFields } from './reference.ts'
 import { collecting, id, inDoubt, recorded, withHazards } from './samples.ts'
 
 const group = (): FakeGroup =>
@@ -28,13 +28,13 @@ test.each([['status'], ['txn', 'show', recorded.id], ['txn', 'list', '--in-doubt
   },
 )
 
-test('verdict status --json has the fields of the reference', async () => {
+test('verdict status --json has the released fields', async () => {
   const { out } = await group().run('status', '--json')
   const status = JSON.parse(out) as { replicas: readonly object[] }
   expect(Object.keys(status)).toEqual(['group', 'leader', 'replicas', 'findings', 'tolerance', 'services'])
   expect(status.replicas[1]).toEqual({ replica: 'n2', standing: 'voter', answered: false })
   const fields = Object.keys({ ...status.replicas[0], why: '' })
-  expect(fields.toSorted()).toEqual(documentedFields('ReplicaStatus').toSorted())
+  expect(fields.toSorted()).toEqual(releasedFields.ReplicaStatus.toSorted())
 })
 
 test('verdict txn list --under-way --json has the fields of the reference', async () => {

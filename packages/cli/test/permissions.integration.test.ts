@@ -14,7 +14,7 @@ import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { tablesOf } from '../../../test/repository/tables.ts'
 import type { GroupUsers } from '../src/commands/permissions.ts'
 import { FakeGroup, manifest as fakeManifest } from './fake-group.ts'
-import { documented, shapeOf } from './reference.ts'
+import { releasedOutputs, shapeOf } from './reference.ts'
 import { verdict, verdictUnder } from './replica/replica.ts'
 
 const names = ['--participants', 'payments,stock', '--clients', 'checkout', '--tools', 'board', '--operators', 'ops']
@@ -42,7 +42,7 @@ afterAll(() => folder.remove())
 
 test('prints the JSON that the reference documents', async () => {
   const { out } = await printed('--manifest', manifest, ...names, '--json')
-  expect(shapeOf(JSON.parse(out))).toEqual(shapeOf(documented('group permissions')))
+  expect(shapeOf(JSON.parse(out))).toEqual(shapeOf(releasedOutputs['group permissions']))
 })
 
 test('prints a command of nsc for each user of a server in operator mode', async () => {

@@ -1,27 +1,26 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { namesIn, tablesOf } from '../../../test/repository/tables.ts'
+/** The fields of the JSON that commands print, on which scripts rely. `verdict/cli` exports the types. */
+export const releasedFields = {
+  RunningDev: ['url', 'broker', 'group', 'manifest', 'replicas', 'console', 'pid'],
+  MadeGroup: ['group', 'manifest', 'replicas[].replica', 'replicas[].dataFolder', 'replicas[].start'],
+  AddedReplica: ['group', 'replica', 'manifest', 'dataFolder', 'start'],
+  SavedGroup: ['group', 'replica', 'folder', 'lastDecision'],
+  SystemBackup: ['version', 'group', 'takenAt', 'lastDecision', 'dumps', 'excluded', 'ignoredGroups'],
+  ReplicaStatus: ['replica', 'standing', 'answered', 'why', 'role', 'leader', 'term', 'lastIndex', 'commitIndex', 'appliedIndex', 'epoch', 'horizon', 'unsettled', 'underway', 'hazardous', 'troubles', 'oldestMs', 'format', 'newestFormat', 'sessions', 'claims', 'silent', 'version'],
+} as const
 
-const reference = ['cli.md', 'json-output.md']
-  .map((page) => readFileSync(join(import.meta.dirname, '../../../docs/reference', page), 'utf8'))
-  .join('\n')
+const holder = { owner: 'billing', process: 'host-7, pid 17', token: 1, ageMs: 90_000 }
 
-/**
- * The example in the reference that stands under `<!-- name -->`, or that is generated as the output of this command.
- */
-export function documented(name: string): unknown {
-  const marker = `<!-- (?:${name}|reference: output ${name.replace(' ', '/')}) -->`
-  const example = new RegExp(`${marker}\n+\`\`\`json\n([^]*?)\n\`\`\``).exec(reference)?.[1]
-  if (example === undefined) throw new Error(`the reference has no example of ${name}`)
-  return JSON.parse(example)
-}
-
-/** The fields in the table of a type. */
-export function documentedFields(type: string): readonly string[] {
-  const table = tablesOf({ text: reference }).find(({ columns }) => columns[0] === `\`${type}\``)
-  if (table === undefined) throw new Error(`the reference has no table of ${type}`)
-  return table.rows.flatMap(([name]) => namesIn(name))
-}
+/** Examples of the output that has no exported type, by command. docs/reference/cli.md lists these fields. */
+export const releasedOutputs = {
+  'group permissions': {
+    group: 'main_x',
+    users: [{ user: 'main-n1', roles: ['replica'], additionalRoles: ['operator'], publish: ['a'], subscribe: ['b'] }],
+  },
+  'lock list': { group: 'main_x', locks: [{ name: 'recount', holders: [{ ...holder, value: null }], waiting: 1 }] },
+  'election show': { group: 'main_x', elections: [{ name: 'run', leader: { ...holder, value: 'a' }, waiting: 0 }] },
+  'service list': { group: 'main_x', services: [{ name: 'render', instances: [{ ...holder, value: 'a' }] }] },
+  'setting get': { name: 'routing', value: 'south', revision: 1 },
+} as const
 
 /** The paths of all fields inside a value, as `replicas[].start`. */
 export function fieldsIn(value: unknown): readonly string[] {

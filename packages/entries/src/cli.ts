@@ -1,2 +1,2 @@
-/** For scripts: the types of what the command line prints with `--json` (docs/reference/json-output.md). */
+/** For scripts: the types of what the command line prints with `--json` (docs/reference/cli.md#json-output). */
 export * from '@verdict/cli'

@@ -12,7 +12,7 @@ import { compareWrites } from './writes.ts'
 
 export const usage = `npm run lab -- compare [COMPARISON] [--write]
 
-Prints one figure of Raft and one of Paxos. Without a comparison, it runs all that docs/internals/consensus.md has. All but the last run on virtual
+Prints one figure of Raft and one of Paxos. Without a comparison, it runs all that figures.json has. All but the last run on virtual
 time, and print the same each time.
 
   lines [--seeds 30]               lines of the core that run in both + those that run in this one alone
@@ -30,7 +30,10 @@ time, and print the same each time.
   writes [--in-flight 1]           writes per second of real processes, as a share of Raft's mean: two groups of each, because rates
                                    differ from one start to the next, and etcd if it is on PATH
 
-  --write  also writes the figures into docs/internals/consensus.md
+  --write  also writes the figures into test/lab/compare/figures.json
+
+Raft's lines include membership changes. In a takeover, the candidate already has all entries and the first election succeeds. A time without a
+commit runs from the leader's failure to the next commit, with commands of 200 bytes, and is given as the median and the longest of the seeds.
 `
 
 const comparisons: Readonly<Record<string, (options: ComparisonOptions) => Promise<Figures>>> = {

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest'
 import { runComparison } from './commands.ts'
-import { readFigures } from './page.ts'
+import { readFigures } from './figures.ts'
 
 const figures = readFigures()
 const quick = [...figures.keys()].filter((command) => /^(steady|takeover)/.test(command))
 
-test('the page has comparisons that are quick to repeat', () => {
+test('figures.json has comparisons that are quick to repeat', () => {
   expect(quick.length).toBeGreaterThan(3)
 })
 
 test.each(quick)(
-  'docs/internals/consensus.md has the present figures of "%s": npm run lab -- compare --write',
+  'figures.json has the present figures of "%s": npm run lab -- compare --write',
   async (command) => {
     expect(await runComparison(command)).toEqual(figures.get(command))
   },

@@ -1,6 +1,6 @@
 /** Raft and Paxos in the same scenes: `npm run lab -- compare --help`. */
 import { runComparison, usage } from './commands.ts'
-import { readFigures, writeFigures } from './page.ts'
+import { readFigures, writeFigures } from './figures.ts'
 
 const words = process.argv.slice(2)
 const isWriting = words.includes('--write')
@@ -15,5 +15,4 @@ else {
     for (const [system, figure] of Object.entries(figures)) console.log(`  ${system.padEnd(5)}  ${figure}`)
     if (isWriting) writeFigures(new Map([[command, figures]]))
   }
-  if (isWriting) await import('../../../infra/reference-generator/main.ts')
 }

@@ -1,7 +1,7 @@
 import type { ConsensusName } from '../../../packages/raft/src/core/log/entry.ts'
 
 /**
- * One figure of each algorithm, as it stands in a cell of docs/internals/consensus.md, and of etcd where that is
+ * One figure of each algorithm, as it is printed, and of etcd where that is
  * measured, too.
  */
 export type Figures = Readonly<Record<ConsensusName, string> & Partial<Record<'etcd', string>>>

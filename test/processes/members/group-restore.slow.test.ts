@@ -5,7 +5,7 @@ import { parseManifest, startCoordinator } from '@verdict/coordinator'
 import { identifyLmdbStore, openLmdbStore } from '@verdict/raft'
 import { connectNats, readText, systemClock, systemRandom } from '@verdict/runtime'
 import { expect, test, vi } from 'vitest'
-import { documentedFields, fieldsIn } from '../../../packages/cli/test/reference.ts'
+import { fieldsIn, releasedFields } from '../../../packages/cli/test/reference.ts'
 import { verdict } from '../../../packages/cli/test/replica/replica.ts'
 import { Load } from './load.ts'
 import { OperatedCluster } from './operated-cluster.ts'
@@ -57,7 +57,7 @@ test.each([
       const { code, out, err } = await verdict('group', 'save', '--to', backup, ...replica, '--json')
       expect({ code, err }).toEqual({ code: 0, err: '' })
       expect(JSON.parse(out) as SavedGroup).toMatchObject({ replica: 'n2', folder: backup })
-      expect(fieldsIn(JSON.parse(out))).toEqual(documentedFields('SavedGroup'))
+      expect(fieldsIn(JSON.parse(out))).toEqual(releasedFields.SavedGroup)
       await more(load)
     }
     const again = ['restore', 'n1', '--from', join(site.folder, 'n3'), '--folder', join(site.folder, 'early'), '--yes']
@@ -85,7 +85,7 @@ test.each([
     const restored = await site.command<RestoredReplica>(
       ...['group', 'restore', 'n1', '--from', from, '--folder', target, '--yes'],
     )
-    expect(fieldsIn(restored)).toEqual([...documentedFields('AddedReplica'), 'lastDecision'])
+    expect(fieldsIn(restored)).toEqual([...releasedFields.AddedReplica, 'lastDecision'])
     expect((await identifyLmdbStore(restored.dataFolder))?.consensus).toBeUndefined() // on Raft
     expect(Date.parse(restored.lastDecision ?? '')).toBeLessThanOrEqual(Date.now())
     await using _group = await run(site, restored)

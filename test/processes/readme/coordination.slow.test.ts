@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ended, startOptions } from '../../../infra/servers/process.ts'
-import { documented, shapeOf } from '../../../packages/cli/test/reference.ts'
+import { releasedOutputs, shapeOf } from '../../../packages/cli/test/reference.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { outputOfExample } from './example.ts'
 import { type Program, root, startDev, startProgram } from './program.ts'
@@ -51,11 +51,11 @@ const verdict = async (...args: string[]): Promise<string> => {
 }
 
 /**
- * Runs a command with `--json`, checks that the output has the fields of the example in the reference, and returns it.
+ * Runs a command with `--json`, checks that the output has the released fields, and returns it.
  */
-async function shown(command: string, ...args: string[]): Promise<unknown> {
+async function shown(command: keyof typeof releasedOutputs, ...args: string[]): Promise<unknown> {
   const data: unknown = JSON.parse(await verdict(...command.split(' '), ...args, '--json'))
-  expect(shapeOf(data)).toEqual(shapeOf(documented(command)))
+  expect(shapeOf(data)).toEqual(shapeOf(releasedOutputs[command]))
   return data
 }
 

@@ -17,7 +17,7 @@ import { cleanEnvironment, lineOf, startOptions } from '../../../infra/servers/p
 import { query } from '../../../infra/servers/query.ts'
 import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { saveGroup } from '../../../packages/cli/src/commands/backup.ts'
-import { documentedFields } from '../../../packages/cli/test/reference.ts'
+import { releasedFields } from '../../../packages/cli/test/reference.ts'
 import { type Ended, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { refuseUnfinishedRestore } from '../../../packages/server/src/server/unfinished-restore.ts'
 import { documentedCommands } from '../end-to-end/documented-commands.ts'
@@ -369,7 +369,7 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     expect(readFileSync(started, 'utf8')).toMatch(new RegExp(`^${password} (?!.*${password})`))
     const [name = ''] = readdirSync(backups)
     const manifest = JSON.parse(readFileSync(join(backups, name, 'backup.json'), 'utf8')) as SystemBackup
-    expect(Object.keys(manifest)).toEqual(documentedFields('SystemBackup'))
+    expect(Object.keys(manifest)).toEqual(releasedFields.SystemBackup)
     const lsn = expect.stringMatching(/^[\dA-F]+\/[\dA-F]+$/)
     expect(manifest).toMatchObject({ version: 1, dumps: [{ lsn }, { lsn }] })
     expect(readdirSync(join(backups, name))).toEqual(['backup.json', 'group', 'orders.dump', 'payments.dump'])
