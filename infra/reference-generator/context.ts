@@ -10,4 +10,4 @@ export interface Context {
   readonly sections: ReadonlyMap<string, string>
   /** The anchors that earlier parts of the page have given to error codes. */
   readonly anchors: Set<string>
-  }
+}

@@ -16,8 +16,8 @@ export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
   ],
   IdempotencyOptions: ['idempotencyKey', 'fingerprint'],
   DeferredCallOptions: ['concurrency', 'budgetMs', 'attempts'],
-  PostgresOptions: ['db', 'capacity'],
-  MysqlOptions: ['db', 'capacity'],
+  PostgresOptions: ['db', 'pool', 'connectionString', 'capacity'],
+  MysqlOptions: ['db', 'pool', 'uri', 'capacity'],
   Rehearsal: ['reset', 'run', 'check', 'repeat'],
   CrashTest: ['define', 'call', 'reset', 'state'],
 }

@@ -9,12 +9,9 @@ test('figures.json has comparisons that are quick to repeat', () => {
   expect(quick.length).toBeGreaterThan(3)
 })
 
-test.each(quick)(
-  'figures.json has the present figures of "%s": npm run lab -- compare --write',
-  async (command) => {
-    expect(await runComparison(command)).toEqual(figures.get(command))
-  },
-)
+test.each(quick)('figures.json has the present figures of "%s": npm run lab -- compare --write', async (command) => {
+  expect(await runComparison(command)).toEqual(figures.get(command))
+})
 
 test('Paxos goes on where a single replica reaches the others, and lacks entries', async () => {
   expect((await runComparison('hub --seeds 3')).paxos).toMatch(/^3 of 3/)

@@ -21,8 +21,8 @@ export interface Lease<R extends Registry<R> = object> extends LeaseRef, Transac
    */
   readonly token: number
   /**
-   * Aborts with a `LeaseLost` error when the lease is lost. A signal that has not aborted is no proof that the lease is
-   * still held: only `transaction` and `submit` guarantee that.
+   * Aborts with a `LeaseLost` error when the lease is lost. A signal that has not aborted **is no proof that the lease
+   * is still held**: only `transaction` and `submit` guarantee that.
    */
   readonly signal: AbortSignal
   /**

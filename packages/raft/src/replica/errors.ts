@@ -38,8 +38,8 @@ export class OverloadedError extends Error {
 }
 
 /**
- * The replica lost leadership or stopped while the command was in its log but not yet on a majority. The command may
- * still be committed. Check the result with the next leader.
+ * The replica lost leadership or stopped while the command was in its log but not yet on a majority. **The command may
+ * still be committed**. Check the result with the next leader.
  */
 export class ProposalUncertainError extends Error {
   override readonly name = 'ProposalUncertainError'
