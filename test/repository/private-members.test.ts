@@ -16,7 +16,7 @@ const listed = [...page.matchAll(/^\|[^|]*\|([^|]*)\|/gm)]
   .flatMap((path) => path.match(/[\w$]+/g) ?? [])
 
 /** Documented members, and strings that only look like members. */
-const notPrivate = ['__brand', '__proto__', '__proto_', '_transform', '_read', '_leader', '_queue']
+const notPrivate = ['__brand', '__proto__', '__proto_', '_transform', '_read', '_leader', '_queue', '__typename']
 
 test('every member with a leading underscore is listed', () => {
   const used = new Set(code.match(/(?<=[\w)\]?]\.|'|readonly )_+[a-z]\w+/g))

@@ -1,7 +1,22 @@
 import type { InputOf, OperationContract, OutputOf, ParticipantContract } from '@verdict/protocol'
 
-/** Constrains an interface to functions with at most one required parameter. */
-type Operations<Api> = object & { readonly [Name in keyof Api]-?: (input: never) => unknown }
+/** The fields that the context of every operation has. */
+type ContextField =
+  ('id' | 'signal' | 'after' | 'key' | 'attempt' | 'dueAt' | 'refusal') | ('on' | 'caller' | 'owner' | 'metadata')
+
+/** Fits a parameter that is a part of the context, or a whole context with the fields of a session. */
+type ContextFor<Operation> = Operation extends (input: never, context: infer Context) => unknown
+  ? Context extends { readonly id: string; readonly signal: AbortSignal }
+    ? Context
+    : Record<ContextField, never>
+  : never
+
+/** Constrains an interface to functions that need only an input, and the context that their service passes. */
+type Operations<Api> = object & {
+  readonly [Name in keyof Api]-?:
+    | ((input: never) => unknown)
+    | ((input: never, context: ContextFor<Api[Name]>) => unknown)
+}
 
 type ContractOf<Operation> = Operation extends (...args: infer Args) => infer Result
   ? OperationContract<Args[0], Awaited<Result>>
@@ -10,7 +25,7 @@ type ContractOf<Operation> = Operation extends (...args: infer Args) => infer Re
 /**
  * Turns a plain interface of operations into the type of a participant, so that a caller does not have to import the
  * other service's code. Use it as in `connect<{ stock: Contract<Stock> }>()` or `tx.on<Contract<Stock>>('stock')`. Each
- * method of the interface is one operation, and takes at most one argument.
+ * method of the interface is one operation. It takes at most one argument, which may be followed by the context.
  */
 export type Contract<Api extends Operations<Api>> = {
   readonly name: string

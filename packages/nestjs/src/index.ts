@@ -7,3 +7,4 @@ export type {
   VerdictOptionsFactory,
   VerdictServiceOptions,
 } from './options.ts'
+export { UseTransaction, type UseTransactionOptions } from './use-transaction.ts'

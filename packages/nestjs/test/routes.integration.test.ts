@@ -38,7 +38,7 @@ import { AxiosError } from 'axios'
 import { firstValueFrom, map, NEVER, retry, Subject, switchMap, TimeoutError, takeUntil, timeout } from 'rxjs'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
-import { getVerdictToken, VerdictModule, type VerdictServiceOptions } from '../src/index.ts'
+import { getVerdictToken, UseTransaction, VerdictModule, type VerdictServiceOptions } from '../src/index.ts'
 import { startApplication } from './applications.ts'
 
 const tenant = new AsyncLocalStorage<unknown>()
@@ -320,6 +320,56 @@ test("the application's own database takes part in verdict.join in onModuleInit"
     providers: [{ provide: 'service', inject: [getVerdictToken()], useFactory: service }],
   })
   expect(store.value('early')).toBe(1)
+})
+
+test('a handler responds with 503 if a called service is down, unless it throws its own error', async () => {
+  const url = await declaredElsewhere()
+  const call = () => fetch(url, { method: 'POST' })
+  @Controller()
+  class OrdersController {
+    @Inject(getVerdictToken()) readonly verdict!: Verdict
+    @Inject(HttpService) readonly http!: HttpService
+
+    @Post('decorator')
+    @UseTransaction()
+    decorator(): Promise<unknown> {
+      return call()
+    }
+
+    @Post('axios')
+    @UseTransaction()
+    axios(): unknown {
+      return this.http.post(url)
+    }
+
+    @Post('join')
+    join(): Promise<unknown> {
+      return this.verdict.join(call)
+    }
+
+    @Post('transaction')
+    transaction(): Promise<unknown> {
+      return this.verdict.transaction(call)
+    }
+
+    @Post('own')
+    @UseTransaction()
+    own(): Promise<unknown> {
+      return call().catch((cause) => Promise.reject(new ConflictException('No stock.', { cause })))
+    }
+  }
+  class Orders {}
+  Module({ imports: [HttpModule, VerdictModule.forRoot({ name: 'orders' })], controllers: [OrdersController] })(Orders)
+  const orders = await listen(await create(Orders))
+  const paths = ['own', 'decorator', 'axios', 'join', 'transaction']
+  const [[own, ...others], joined] = await Promise.all([
+    Promise.all(paths.map((path) => send(`${orders}/${path}`))),
+    client.join(call).catch((error: unknown) => error),
+  ])
+  const unavailable = [503, { statusCode: 503, code: 'unavailable', message: 'Please try again later.' }]
+  expect(others).toEqual(others.map(() => unavailable))
+  expect(own).toMatchObject([409, { message: 'No stock.' }])
+  expect(joined).toMatchObject({ status: 503, reason: { code: 'unreachable', participant: 'stock' } })
 })
 
 describe('HttpService', () => {

@@ -1,6 +1,11 @@
 import type { Contract, Implements, Verdict } from '@verdict/client'
-import { defineParticipant } from '@verdict/participant'
-import { memoryResource, startInProcess } from '@verdict/testing'
+import {
+  type CallContext,
+  type DeferredCallContext,
+  defineParticipant,
+  type OperationContext,
+} from '@verdict/participant'
+import { memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
 
@@ -69,6 +74,25 @@ test('an interface whose members cannot be operations does not compile', () => {
   // @ts-expect-error: an operation is a function
   expectTypeOf<Contract<{ size: number }>>()
   expectTypeOf<keyof Contract<Stock>['operations']>().toEqualTypeOf<keyof Stock>()
+})
+
+test('a method may take the context as its second parameter, which callers do not pass', () => {
+  interface Mailer {
+    send(mail: { to: string }, context: DeferredCallContext): Promise<number>
+    remind(to: string, context: { key: string }): void
+    forward(to: string, context: CallContext): void
+    log(line: string, context: SimulatedSession & OperationContext): void
+    greet(to: string, times?: number): void
+  }
+  const check = (verdict: Verdict<{ mailer: Contract<Mailer> }>): Promise<unknown> =>
+    verdict.join((tx) => {
+      expectTypeOf(tx.on('mailer').send({ to: 'anna' })).resolves.toEqualTypeOf<number>()
+      // @ts-expect-error: the input is still checked
+      tx.after('mailer').send({ to: 1 })
+    })
+  expect(check).toBeTypeOf('function')
+  // @ts-expect-error: no service passes this object
+  expectTypeOf<Contract<{ reserve(sku: string, options: { count: number }): void }>>()
 })
 
 test('a participant that does not implement the interface does not compile', () => {

@@ -8,11 +8,29 @@ import { createProject } from './installation.ts'
 import { tarballVariable } from './pack-once.ts'
 import { loadScenario, type Plan, resultsFile, type Variant } from './plan.ts'
 
-const outputs = join(import.meta.dirname, '..', '..', '..', '.tools', 'applications')
+export const outputs: string = join(import.meta.dirname, '..', '..', '..', '.tools', 'applications')
 /** Enough for a first installation and its migrations on a busy machine. */
-const maxRunsMs = 1_800_000
+export const maxRunsMs = 1_800_000
 /** A scenario with fewer steps has ended early. */
 const minSteps = 40
+
+/** Runs a program that takes the plan, in a new project of the application and in a new network namespace. */
+export async function runInProject(program: string, plan: Plan): Promise<Process> {
+  rmSync(plan.output, { recursive: true, force: true })
+  mkdirSync(plan.output, { recursive: true })
+  if (plan.database === 'mysql') mysqlPrograms() // downloads the server while there is a network
+  const { application } = await loadScenario(plan)
+  using project = await createProject(basename(plan.folder), application, resolve(process.env[tarballVariable] ?? ''))
+  const started = new Process({
+    name: 'runs',
+    command: ['unshare', '--net', process.execPath, program, JSON.stringify(plan)],
+    environment: process.env,
+    cwd: project.path,
+    logFolder: plan.output,
+  }).spawn()
+  await started.closed
+  return started
+}
 
 /** Defines the tests of the application in a folder. */
 export async function testApplication(folder: string, variant: Variant): Promise<void> {
@@ -20,23 +38,10 @@ export async function testApplication(folder: string, variant: Variant): Promise
   const plan: Plan = { ...variant, folder, output: join(outputs, `${name}-${variant.database}-${variant.role}`) }
   const scenario = await loadScenario(plan)
   const hint = `The logs and results are in ${plan.output}`
-  const runsProcess = (cwd: string): Process =>
-    new Process({
-      name: 'runs',
-      command: ['unshare', '--net', process.execPath, join(import.meta.dirname, 'runs-main.ts'), JSON.stringify(plan)],
-      environment: process.env,
-      cwd,
-      logFolder: plan.output,
-    })
   let ended: Process
 
   beforeAll(async () => {
-    rmSync(plan.output, { recursive: true, force: true })
-    mkdirSync(plan.output, { recursive: true })
-    if (variant.database === 'mysql') mysqlPrograms() // downloads the server while there is a network
-    using project = await createProject(name, scenario.application, resolve(process.env[tarballVariable] ?? ''))
-    ended = runsProcess(project.path).spawn()
-    await ended.closed
+    ended = await runInProject(join(import.meta.dirname, 'runs-main.ts'), plan)
   }, maxRunsMs)
 
   function stepsOf(run: Run): StepResult[] {

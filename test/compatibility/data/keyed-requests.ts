@@ -51,7 +51,7 @@ export function resultOf(name: string): unknown {
 }
 
 /** A century, so that the recorded keys do not expire. */
-const keyRetentionMs = 100 * 365 * 86_400_000
+export const keyRetentionMs: number = 100 * 365 * 86_400_000
 
 /** Starts the service that owns the keys, until `end` is disposed. */
 export async function startKeyedService(database: object, end: AsyncDisposableStack): Promise<RunningService> {

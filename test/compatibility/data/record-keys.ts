@@ -13,36 +13,42 @@ import type { Recording } from './recording.ts'
 
 /** Records the idempotency keys that a service stores in each kind of database. */
 export async function recordKeys(recording: Recording, draft: string): Promise<void> {
+  const [postgresIds, postgresSql] = await recordPostgres(commitRequests)
+  const [mariaDbIds, mariaDbSql] = await recordMariaDb(commitRequests)
+  recording.writeText('keys.sql', postgresSql)
+  recording.writeText('mysql-keys.sql', mariaDbSql)
   recording.writeJson<RecordedKeys>('keys.json', {
-    PostgreSQL: await recordPostgres(recording),
-    MariaDB: await recordMariaDb(recording),
+    PostgreSQL: postgresIds,
+    MariaDB: mariaDbIds,
     LMDB: await recordLmdb(recording, join(draft, 'keys')),
   })
 }
 
-async function recordPostgres(recording: Recording): Promise<RequestIds> {
+/** Stores keys in a new database. */
+type Commit<T> = (database: object) => Promise<T>
+
+/** Returns the result of `commit`, and the SQL that restores its keys. */
+export async function recordPostgres<T>(commit: Commit<T>): Promise<[T, string]> {
   await using end = new AsyncDisposableStack()
   const { url: connectionString } = end.use(await startPostgres())
-  const ids = await commitRequests(postgres({ connectionString }))
+  const ids = await commit(postgres({ connectionString }))
   const client = end.adopt(new pg.Client({ connectionString }), (each) => each.end())
   await client.connect()
-  recording.writeText('keys.sql', await journalText(client))
-  return ids
+  return [ids, await journalText(client)]
 }
 
-async function recordMariaDb(recording: Recording): Promise<RequestIds> {
+export async function recordMariaDb<T>(commit: Commit<T>): Promise<[T, string]> {
   const programs = mariaDbPrograms()
   if (programs === undefined) throw new Error('Recording needs MariaDB, which was not found. Install it.')
   await using end = new AsyncDisposableStack()
   const { url: uri } = end.adopt(await startMysqlDatabase(programs, 'orders'), (each) => each.stop())
-  const ids = await commitRequests(mysql({ uri, allowRepeatableRead: true }))
+  const ids = await commit(mysql({ uri, allowRepeatableRead: true }))
   const connection = end.adopt(await createConnection({ uri, dateStrings: true }), (each) => each.end())
   const table = 'verdict_idempotency_key'
   const [[created]] = await connection.query<RowDataPacket[]>(`show create table ${table}`)
   const [rows] = await connection.query<RowDataPacket[]>(`select * from ${table}`)
   const inserts = rows.map((row) => connection.format(`insert into ${table} set ?`, [row]))
-  recording.writeText('mysql-keys.sql', `${[created?.['Create Table'], ...inserts].join(';\n')};\n`)
-  return ids
+  return [ids, `${[created?.['Create Table'], ...inserts].join(';\n')};\n`]
 }
 
 async function recordLmdb(recording: Recording, path: string): Promise<RequestIds> {

@@ -4,21 +4,24 @@
  */
 import { execFile } from 'node:child_process'
 import { cpSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { startDatabase } from '../../../infra/servers/fixture.ts'
 import { freePort } from '../../../infra/servers/port.ts'
+import { query } from '../../../infra/servers/query.ts'
 import { newProject, packVerdict } from '../../processes/install/new-project.ts'
 import { order, startServers, writePrograms } from '../../processes/readme/nestjs-guide.ts'
 import { root, startProgram } from '../../processes/readme/program.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 }) // each version installs hundreds of packages
 
-const express5 = ['@apollo/server@5', '@as-integrations/express5']
+const apollo4 = ['@apollo/server@4', '@as-integrations/fastify@2']
+const apollo5 = ['@apollo/server@5', '@as-integrations/express5', '@as-integrations/fastify@3']
 const versions = [
-  { nest: 10, type: 'commonjs', graphQl: 12, others: ['@nestjs/config@3', 'typeorm@0.3', '@apollo/server@4'] },
-  { nest: 11, type: 'commonjs', graphQl: 13, others: ['@nestjs/config@4', 'typeorm@0.3', ...express5] },
-  { nest: 12, type: 'module', graphQl: 14, others: ['@nestjs/config@12', 'typeorm@1', ...express5] },
+  { nest: 10, type: 'commonjs', graphQl: 12, others: ['@nestjs/config@3', 'typeorm@0.3', ...apollo4] },
+  { nest: 11, type: 'commonjs', graphQl: 13, others: ['@nestjs/config@4', 'typeorm@0.3', ...apollo5] },
+  { nest: 12, type: 'module', graphQl: 14, others: ['@nestjs/config@12', 'typeorm@1', ...apollo5] },
 ]
 
 let packed: ReturnType<typeof packVerdict>
@@ -35,14 +38,17 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
 
   beforeAll(async () => {
     user = resources.use(newProject())
+    const ofNest = ['common', 'core', 'platform-express', 'platform-fastify', 'microservices', 'typeorm']
     const packages = [
-      ...['common', 'core', 'platform-express', 'microservices', 'typeorm'].map((name) => `@nestjs/${name}@${nest}`),
+      ...ofNest.map((name) => `@nestjs/${name}@${nest}`),
+      ...['mysql2', 'undici'],
       ...['graphql', 'apollo'].map((name) => `@nestjs/${name}@${graphQl}`),
       ...['graphql@16', 'reflect-metadata', 'rxjs', 'pg', '@types/pg', '@types/node@26', 'typescript@5.9', ...others],
     ]
     await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, ...packages)
     writePrograms(user.path('guide'))
-    cpSync(join(root, 'test/examples/nestjs'), user.path('guide'), { recursive: true })
+    const filter = (path: string): boolean => basename(path) !== 'payment' // `writePrograms` has copied its contents
+    cpSync(join(root, 'test/examples/nestjs'), user.path('guide'), { recursive: true, filter })
     cpSync(join(root, 'examples/express-and-nestjs/tsconfig.json'), user.path('guide/tsconfig.json'))
     writeFileSync(user.path('guide/package.json'), JSON.stringify({ type }))
     await user.run('npx', 'tsc', '-p', 'guide').catch((error: { stdout: string }) => expect.fail(error.stdout))
@@ -85,6 +91,63 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
       routes: [false, [true]],
     })
     expect(JSON.stringify(output)).not.toMatch(/secret_rule|coupons/)
+  })
+
+  test.each([
+    ['PostgreSQL', 'Express', 'Fastify'],
+    ['MySQL', 'Fastify', 'Express'],
+  ] as const)('a payment on %s takes effect once, at %s and at %s', async (kind, ...platforms) => {
+    await using running = new AsyncDisposableStack()
+    const database = await startDatabase(running, { kind, isReadCommitted: true })
+    const walletPort = await freePort()
+    const wallet = running.use(
+      await startProgram([built('wallet/main.js')], /^Listening/, servers.environment('stock', walletPort)),
+    )
+    const ports: number[] = []
+    for (const PLATFORM of platforms) {
+      const port = await freePort()
+      const own = { PLATFORM, DATABASE_URL: database.url, WALLET_URL: `http://localhost:${walletPort}` }
+      running.use(
+        await startProgram([built('payments.js')], /^Listening/, { ...servers.environment('orders', port), ...own }),
+      )
+      ports.push(port)
+    }
+    const send = async (port: number, path: string, body: object, key: string): Promise<readonly unknown[]> => {
+      const headers = { 'content-type': 'application/json', 'idempotency-key': key, 'x-user': kind }
+      const response = await fetch(`http://localhost:${port}/${path}`, {
+        method: 'POST',
+        headers,
+        body: JSON.stringify(body),
+      })
+      return [response.status, await response.json()]
+    }
+    const mutation = (cents: number): object => ({
+      query: `mutation { pay(cents: ${cents}) { ... on Receipt { number } ... on Decline { reason } } }`,
+    })
+    const requests = [
+      ['payments', { cents: 10 }, [201, { cents: 10, paid: true }]],
+      ['payments', { cents: 500 }, [402, { cents: 500, paid: false }]],
+      ['graphql', mutation(10), [200, { data: { pay: { number: expect.stringMatching(/^R-\d+$/) } } }]],
+      ['graphql', mutation(500), [200, { data: { pay: { reason: 'The balance is too low.' } } }]],
+    ] as const
+    // Each instance runs each request once, and the other one replays it.
+    for (const [first = 0, second = 0] of [ports, ports.toReversed()])
+      for (const [path, body, expected] of requests) {
+        const key = crypto.randomUUID()
+        const reply = await send(first, path, body, key)
+        expect(reply).toMatchObject(expected)
+        expect(await send(second, path, body, key)).toEqual(reply)
+      }
+    const clicks = await Promise.all(ports.map((port) => send(port, 'payments', { cents: 10 }, 'double click')))
+    expect(clicks).toEqual([[201, expect.anything()], clicks[0]])
+
+    await wallet[Symbol.asyncDispose]()
+    for (const reply of await Promise.all(ports.map((port) => send(port, 'payments', { cents: 10 }, `${port}`))))
+      expect(reply).toMatchObject([503, { code: 'unavailable' }])
+    expect(await database.query('select id from payments')).toHaveLength(9)
+    await expect.poll(() => database.query('select id from mails')).toHaveLength(5)
+    const walletData = { url: servers.environment('stock', 0).DATABASE_URL }
+    expect(await query(walletData, 'select spent from wallets where user_id = $1', [kind])).toEqual([{ spent: 50 }])
   })
 
   test('each call has its own request-scoped providers', async () => {

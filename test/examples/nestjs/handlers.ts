@@ -1,4 +1,4 @@
-// Runs beside the programs of docs/guides/nestjs.md, and prints what callers of resolvers and message handlers get.
+// Runs beside examples/nestjs/operations, and prints what callers of resolvers and message handlers get.
 import { ApolloDriver } from '@nestjs/apollo'
 import { Controller, Module, UseFilters } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'

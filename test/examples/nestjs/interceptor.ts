@@ -1,4 +1,4 @@
-// Runs the interceptor of docs/guides/nestjs.md, and prints what GraphQL clients and routes with `@Res()` get.
+// Runs a global interceptor, and prints what GraphQL clients and routes with `@Res()` get.
 import { ApolloDriver } from '@nestjs/apollo'
 import { Controller, Module, Post, Res } from '@nestjs/common'
 import { APP_INTERCEPTOR, NestFactory } from '@nestjs/core'

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
@@ -9,9 +9,15 @@ const parts = guide('parts')
 const [participantFactory] = /^## NestJS with a participant factory\n[\s\S]*?(?=^## )/m.exec(parts) ?? []
 if (participantFactory === undefined) throw new Error('docs/guides/parts.md has no section about a participant factory')
 const page = guide('nestjs') + participantFactory
+const example = join(root, 'examples/nestjs/operations')
 
-/** Writes every program of the NestJS guide into a folder, under the file names in its first line. */
+/**
+ * Writes every program of the NestJS guide into a folder, under the file names in its first line. It adds the example
+ * of typed operations, and the parts of the payment that the guide leaves to the reader.
+ */
 export function writePrograms(folder: string): void {
+  for (const source of [example, join(root, 'test/examples/nestjs/payment')])
+    cpSync(source, folder, { recursive: true })
   for (const [, code = ''] of page.matchAll(/^```ts\n([\s\S]*?)^```/gm)) {
     const [, files] = /^\/\/ (.*\.ts)\n/.exec(code) ?? []
     if (files === undefined) throw new Error(`A program of the NestJS guide has no file name:\n${code}`)
@@ -22,22 +28,22 @@ export function writePrograms(folder: string): void {
   }
 }
 
-/** Starts `verdict dev`, and a PostgreSQL server with the tables of the guide and one mug in stock. */
+/** Starts `verdict dev`, and a PostgreSQL server with the tables of the example and one mug in stock. */
 export async function startServers(folder: string) {
   await using stack = new AsyncDisposableStack()
   const server = stack.use(await startPostgres())
   const dev = stack.use(await startDev(folder))
   const database = (name: string): { url: string } => ({ url: server.url.replace(/postgres$/, name) })
-  for (const [, statement = '', name = ''] of page.matchAll(/^(create table .*); -- in (\w+)$/gm)) {
+  for (const name of ['orders', 'stock']) {
     await query(server, `create database ${name}`)
-    await query(database(name), statement)
+    await query(database(name), readFileSync(join(example, `${name}.sql`), 'utf8'))
   }
-  await query(database('stock'), "insert into items values ('mug', 1)")
   const [nats = ''] = Object.values(dev.setting)
   const running = stack.move()
   return {
     environment: (name: string, port: number) => ({
       NATS_URL: nats,
+      VERDICT_NATS_URL: nats,
       DATABASE_URL: database(name).url,
       PORT: `${port}`,
     }),

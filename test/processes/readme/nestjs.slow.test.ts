@@ -20,7 +20,7 @@ function newProject() {
   return folder
 }
 
-test('the services of the NestJS guide sell what is in stock, and keep no order that was refused', async () => {
+test('the services of the example for typed operations sell what is in stock, and keep no order that was refused', async () => {
   using folder = newProject()
   await tsc('-p', folder.path, '--noCheck')
   await using running = new AsyncDisposableStack()

@@ -5,17 +5,40 @@ import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { root } from '../readme/program.ts'
-import { block, file } from './harness/manual.ts'
+import { advice, block, file } from './harness/manual.ts'
 import { type Recipe, testRecipes } from './harness/recipes.ts'
-import type { SystemOptions } from './harness/system.ts'
+import type { Reply, System, SystemOptions } from './harness/system.ts'
 import { awaitCalls } from './outbox/programs.ts'
 import { type Stream, startStream } from './outbox/receivers.ts'
 
-const main = block('docs/guides/nestjs.md', '// orders/main.ts')
-const items = block('docs/guides/nestjs.md', '// stock/items.service.ts')
-const schema = block('docs/guides/nestjs.md', 'create table items')
+const main = file('examples/nestjs/operations/orders/main.ts')
+const items = file('examples/nestjs/operations/stock/items.service.ts')
+const schema = file('examples/nestjs/operations/stock.sql') + file('examples/nestjs/operations/orders.sql')
 
-/** The root module that the guide to routes leaves to the reader. Its route calls one method of `Service`. */
+function verdictModule(options: string): string {
+  return `import { DataSource } from 'typeorm'
+    import { VerdictModule } from 'verdict/nestjs'
+    const useFactory = (database) => ({ database, ${options} })
+    export const verdictModule = VerdictModule.forRootAsync({ inject: [DataSource], useFactory })`
+}
+
+const withCalls = verdictModule("name: 'orders', calls: { stock: process.env.STOCK_URL }")
+
+const checkout = `import { Injectable } from '@nestjs/common'
+  import { DataSource } from 'typeorm'
+  import { InjectVerdict } from 'verdict/nestjs'
+  @Injectable()
+  export class CheckoutService {
+    constructor(private readonly source: DataSource, @InjectVerdict() private readonly verdict) {}
+    async place(sku: string) {
+      await this.verdict.transaction(async () => {
+        await this.source.query('insert into orders (sku) values ($1)', [sku])
+        await fetch(process.env.STOCK_URL + '/items/' + sku, { method: 'POST' })
+      })
+    }
+  }`
+
+/** A root module, whose route calls one method of `Service`. */
 function rootModule(imports: string, path: string, method: string, entities = ''): string {
   return `${imports}
     import { Controller, Module, Param, Post } from '@nestjs/common'
@@ -64,18 +87,16 @@ const intercepted = `import { Body, ConflictException, Controller, Module, Param
 
 const sources = {
   'interceptor/orders/main.ts': main,
-  'interceptor/orders/interceptor.ts': block('docs/guides/nestjs.md', '// orders/transaction.interceptor.ts'),
-  'interceptor/orders/verdict.ts': block('docs/guides/nestjs.md', '// orders/with-calls.ts'),
+  'interceptor/orders/interceptor.ts': file('test/examples/nestjs/orders/transaction.interceptor.ts'),
+  'interceptor/orders/verdict.ts': withCalls,
   'interceptor/orders/app.module.ts': intercepted,
-  'operations/stock/main.ts': main,
-  'operations/stock/items.service.ts': items,
-  'operations/stock/app.module.ts': block('docs/guides/nestjs.md', '// stock/app.module.ts'),
-  'operations/orders/main.ts': main,
-  'operations/orders/orders.service.ts': block('docs/guides/nestjs.md', '// orders/orders.service.ts'),
-  'operations/orders/app.module.ts': block('docs/guides/nestjs.md', '// orders/app.module.ts'),
+  'payment/orders/main.ts': file('test/examples/nestjs/payment/orders/serve-payments.ts'),
+  'payment/orders/payments.controller.ts': block('docs/guides/nestjs.md', '// orders/payments.controller.ts'),
+  'payment/orders/with-calls.ts': block('docs/guides/nestjs.md', '// orders/with-calls.ts'),
+  'payment/wallet/with-routes.ts': block('docs/guides/nestjs.md', '// wallet/with-routes.ts'),
   'routes/stock/main.ts': main,
   'routes/stock/service.ts': items,
-  'routes/stock/verdict.ts': block('docs/guides/nestjs.md', '// stock/with-routes.ts'),
+  'routes/stock/verdict.ts': verdictModule("name: 'stock', routes: ['POST /items/:sku'], callers: ['orders']"),
   'routes/stock/app.module.ts': rootModule(
     "import { Item, ItemsService as Service } from './service.js'",
     'items',
@@ -83,8 +104,8 @@ const sources = {
     'Item',
   ),
   'routes/orders/main.ts': main,
-  'routes/orders/service.ts': block('docs/guides/nestjs.md', '// orders/checkout.service.ts'),
-  'routes/orders/verdict.ts': block('docs/guides/nestjs.md', '// orders/with-calls.ts'),
+  'routes/orders/service.ts': checkout,
+  'routes/orders/verdict.ts': withCalls,
   'routes/orders/app.module.ts': rootModule(
     "import { CheckoutService as Service } from './service.js'",
     'orders',
@@ -100,6 +121,8 @@ beforeAll(async () => {
   const { path } = folder
   for (const name of ['package.json', 'tsconfig.json']) cpSync(join(root, 'examples/nestjs', name), join(path, name))
   cpSync(join(root, 'examples/nestjs/services'), join(path, 'services/example'), { recursive: true })
+  cpSync(join(root, 'examples/nestjs/operations'), join(path, 'services/operations'), { recursive: true })
+  cpSync(join(root, 'test/examples/nestjs/payment'), join(path, 'services/payment'), { recursive: true })
   for (const [name, text] of Object.entries(sources)) {
     mkdirSync(dirname(join(path, 'services', name)), { recursive: true })
     writeFileSync(join(path, 'services', name), text)
@@ -111,14 +134,14 @@ beforeAll(async () => {
   return () => folder.remove()
 })
 
-function servicesIn(folder: string, ready: RegExp): SystemOptions['services'] {
+function servicesIn(folder: string, ready: RegExp, called = 'stock'): SystemOptions['services'] {
   const service = (name: string) => ({
     ready,
     code: `process.env.NATS_URL = process.env.VERDICT_NATS_URL
       await import(process.env.BUILT + '/${folder}/${name}/main.js')
       console.log('imported')`,
   })
-  return { stock: service('stock'), orders: service('orders') }
+  return { [called]: service(called), orders: service('orders') }
 }
 
 const selling: Recipe = {
@@ -137,7 +160,72 @@ const selling: Recipe = {
   },
 }
 
-describe.each(['routes', 'operations'])('the guide to %s', (folder) => {
+function pay(system: System, user: string, cents: number, key: string): Promise<Reply> {
+  return system.post('orders', '/payments', { cents }, { 'x-user': user, 'idempotency-key': key })
+}
+
+/** The payments of a user, what the wallet has debited, and the number of emails. */
+async function booksOf(system: System, user: string): Promise<object> {
+  await awaitCalls(system, 'orders')
+  const read = (database: string, what: string) =>
+    system.database(database).query(`select ${what} where user_id = '${user}'`)
+  return {
+    payments: await read('orders', 'id, paid from payments'),
+    debited: await read('wallet', 'spent from wallets'),
+    mails: (await read('orders', 'from mails')).length,
+  }
+}
+
+describe('the payment of the guide', () => {
+  const running = testRecipes(
+    {
+      databases: { orders: {}, wallet: {} },
+      services: servicesIn('payment', /^Listening/, 'wallet'),
+      setUp: async () => ({ BUILT: built }),
+    },
+    [
+      {
+        promise: 'each customer pays once and gets one email, although all use the same key',
+        writes: ['orders', 'wallet'],
+        isRepeated: true,
+        request: ({ system, round }, customer) => pay(system, `${round}-${customer}`, 30, 'the same key'),
+        async check({ system, round, replies }) {
+          for (const [customer, own] of Map.groupBy(replies, (reply) => reply.customer)) {
+            const final = own.filter(({ status }) => status < 500)
+            const userId = `${round}-${customer}`
+            const { id } = Object(final[0]?.body)
+            expect(final).toEqual(
+              final.map(() => ({ customer, status: 201, body: { id, userId, cents: 30, paid: true } })),
+            )
+            expect(await booksOf(system, userId), JSON.stringify(own)).toEqual({
+              payments: [{ id, paid: true }],
+              debited: [{ spent: 30 }],
+              mails: 1,
+            })
+          }
+        },
+      },
+    ],
+  )
+
+  test('records a decline once, without a debit or an email', async () => {
+    const [one, other] = await Promise.all([1, 2].map(() => pay(running(), 'poor', 500, 'decline')))
+    expect([one, other]).toMatchObject([{ status: 402, body: { paid: false } }, one])
+    expect(await booksOf(running(), 'poor')).toMatchObject({ payments: [{ paid: false }], debited: [], mails: 0 })
+  })
+
+  test('responds with 503 while the wallet is down, and pays when the request is repeated', async () => {
+    advice('docs/guides/nestjs.md', 'If the wallet is down, the client gets 503.')
+    const system = running()
+    await system.service('wallet').stop()
+    expect(await pay(system, 'patient', 30, 'outage')).toMatchObject({ status: 503, body: { code: 'unavailable' } })
+    await system.service('wallet').start()
+    expect(await pay(system, 'patient', 30, 'outage')).toMatchObject({ status: 201 })
+    expect(await booksOf(system, 'patient')).toMatchObject({ payments: [{}], debited: [{ spent: 30 }], mails: 1 })
+  })
+})
+
+describe.each(['routes', 'operations'])('a transaction over %s', (folder) => {
   testRecipes(
     {
       databases: { orders: { schema }, stock: { schema } },

@@ -1,0 +1,100 @@
+import { hash } from 'node:crypto'
+import type { IncomingMessage } from 'node:http'
+import { BadRequestException, type ExecutionContext, UnsupportedMediaTypeException } from '@nestjs/common'
+import { type IdempotencyOptions, inTransaction } from '@verdict/client'
+import { currentContext } from '@verdict/context'
+
+/** The limit of Stripe's API, for which clients are written. */
+const maxKeyLength = 255
+
+type Id = string | number | bigint | null | undefined
+
+/** Fields at any depth. Whether a path leads to an id is checked at the request. */
+interface Fields {
+  readonly [name: string]: string & Fields
+}
+
+/** A request with whatever guards have added to it. Annotate the parameter of `scope` to use your own type instead. */
+export type GuardedRequest = Fields & {
+  readonly user: Fields & { readonly id: string }
+  readonly headers: Fields
+  readonly params: Fields
+}
+
+/** How a handler finds the user to whom a key belongs, and whether its requests need a key. */
+export interface Idempotency<Request = never> {
+  readonly scope: (request: Request, context: ExecutionContext) => Id | readonly Id[] | Promise<Id | readonly Id[]>
+  readonly required?: boolean
+}
+
+/** What the requests of Express and Fastify have in common. */
+type HttpRequest = IncomingMessage & {
+  readonly raw?: IncomingMessage
+  readonly originalUrl: string
+  readonly body: unknown
+}
+
+/**
+ * Returns the key and the fingerprint of a request, or undefined if it may run without a key. Their hashes are stored,
+ * so the way to compute them must never change. They lack the names of classes and methods, so that these can change.
+ */
+export async function readKey(
+  { scope, required }: Idempotency,
+  context: ExecutionContext,
+): Promise<IdempotencyOptions | undefined> {
+  const isRoute = context.getType() === 'http'
+  const request: HttpRequest | undefined = isRoute ? context.getArgByIndex(0) : context.getArgByIndex(2)?.req
+  if (!request?.headers) throw new Error(`${nameOf(context)} needs the request as req in the context of GraphQL.`)
+  const key = request.headers['idempotency-key']
+  if (key === undefined && required === false) return undefined
+  if (inTransaction()) {
+    if (currentContext().kind === 'callback')
+      throw new Error(
+        `${nameOf(context)} cannot use an idempotency key, because an interceptor or middleware has already begun a transaction. Exclude this handler there.`,
+      )
+    if (key === undefined) return undefined
+    // Without this refusal, a caller that relies on the key would repeat the work.
+    throw badKey(
+      'This request is part of a transaction, so it cannot have an Idempotency-Key. Give the key to that transaction instead.',
+    )
+  }
+  if (typeof key !== 'string' || key.length === 0 || key.length > maxKeyLength)
+    throw badKey(`This request needs the header Idempotency-Key, with 1 to ${maxKeyLength} characters.`)
+  if (!hasComparableBody(request))
+    throw new UnsupportedMediaTypeException(
+      'A request with an Idempotency-Key needs a body such as JSON, without files.',
+    )
+  const user = [await scope(request as never, context)].flat()
+  if (user.length === 0 || !user.every(isId))
+    throw new Error(
+      `The idempotency scope of ${nameOf(context)} returned no id, so one user could get another's result. Return a string or a number that a guard has set.`,
+    )
+  // The alias gives each mutation of a request its own key.
+  const info = isRoute ? undefined : context.getArgByIndex(3)
+  return {
+    idempotencyKey: `request:${hash('sha256', JSON.stringify([user.map(String), key, info?.path.key]))}`,
+    fingerprint: info
+      ? [info.fieldName, context.getArgByIndex(1)]
+      : [request.method, request.originalUrl, request.body],
+  }
+}
+
+export function nameOf(context: ExecutionContext): string {
+  return `${context.getClass().name}.${context.getHandler().name}`
+}
+
+function isId(id: unknown): boolean {
+  return (typeof id === 'string' && id !== '') || typeof id === 'bigint' || Number.isFinite(id)
+}
+
+/** Whether `body` has all that the client has sent. Parsers of multipart forms put the files elsewhere. */
+function hasComparableBody(request: HttpRequest): boolean {
+  const { headers, body } = request
+  if (/^multipart\//i.test(headers['content-type'] ?? '')) return false
+  if (headers['transfer-encoding'] === undefined && !(Number(headers['content-length']) > 0)) return true
+  return body !== undefined && (request.raw ?? request).readableEnded
+}
+
+function badKey(message: string): BadRequestException {
+  return new BadRequestException({ statusCode: 400, code: 'bad-idempotency-key', message })
+}
