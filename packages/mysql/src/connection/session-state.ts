@@ -1,3 +1,4 @@
+// Guess: a variable of `init_connect` is lost at a reset if neither the server's list nor that text shows it.
 import { ResourceUnfitError } from '@verdict/participant'
 import { escapeId, type FieldPacket, format } from 'mysql2'
 import type { Answer } from '../branch/client-call.ts'

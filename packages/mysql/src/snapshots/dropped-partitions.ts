@@ -1,5 +1,6 @@
 // InnoDB refuses to read a table or partition that is newer than the snapshot. A partition that was dropped is simply
 // missing, so Verdict has to look for it.
+// Guess: the text names each table. A view hides one, and a report that only mentions the name ends needlessly.
 import { escapeId } from 'mysql2'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'

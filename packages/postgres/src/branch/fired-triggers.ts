@@ -1,5 +1,7 @@
 // SQL cannot list the events that wait for a commit. But the server counts the rows that a transaction writes to each
 // table, so a query between the writes of two scopes shows which of them has fired a trigger.
+// Guess: its source shows whether a trigger computes the name of a setting. After a mistake, the trigger waits for the
+// end of the branch, or its next run sees the setting of the last.
 import type { Connection } from '../connection/connection.ts'
 import type { Catalogue, Deferrable } from './catalogue.ts'
 import { type Constraint, deferrableTriggers, isMarkerQueued } from './marker.ts'

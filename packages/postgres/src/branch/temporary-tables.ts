@@ -1,3 +1,4 @@
+// Guess: only the text that creates a table shows ON COMMIT. A missed table keeps its rows until the branch ends.
 import { copyText } from '@verdict/protocol/internal'
 import { attempt } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'

@@ -1,3 +1,5 @@
+// Guess: parallel code can be taken for the holder's. Its write is then refused, and its read sees uncommitted rows of
+// its own branch. After the opposite mistake, the query waits for its turn.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { sharedValue } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
