@@ -14,7 +14,7 @@ import {
   maxStepsBytes,
 } from '../../packages/protocol/src/model/limits.ts'
 import type { Context } from './context.ts'
-import { cell, table } from './markdown.ts'
+import { summary, table } from './markdown.ts'
 
 /** Limits of locks, elections, instance lists and settings, by the modules that declare them. */
 const limits: Readonly<Record<string, Readonly<Record<string, number>>>> = {
@@ -35,12 +35,12 @@ const limits: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'packages/client/src/core/log-operations.ts': { maxSteps },
 }
 
-/** Each limit, as its doc comment describes it. */
+/** Each limit, as the first sentence of its doc comment describes it. */
 export function writeLimits(_: readonly string[], { page, declarations }: Context): string {
   const rows = Object.entries(limits).flatMap(([path, values]) => {
     const docs = new Map(declarations.exportsOf(path).map(({ name, doc }) => [name, doc]))
     return Object.entries(values).map(([name, value]) => [
-      cell(docs.get(name) ?? '', page),
+      summary(docs.get(name) ?? '', page),
       name.endsWith('Bytes') ? inBytes(value) : value.toLocaleString('en'),
     ])
   })

@@ -3,6 +3,7 @@ import { metrics as logMetrics } from '../../packages/raft/src/telemetry/names.t
 import emitted from '../../test/processes/telemetry/emitted.json' with { type: 'json' }
 import type { Declarations, Declared } from './declarations.ts'
 import { code, table } from './markdown.ts'
+import { spanLinks } from './span-links.ts'
 
 const names = 'packages/protocol/src/telemetry/names.ts'
 const logNames = 'packages/raft/src/telemetry/names.ts'
@@ -48,7 +49,7 @@ export function writeTelemetryData(declarations: Declarations): string {
   })
   const own = docsOf(declarations, [names, 'spanAttributes'], [names, 'labels'], [logNames, 'spanAttributes'])
   const attributes = Object.fromEntries([...own, ...docsOf(declarations, [names, 'conventions'])])
-  return `${JSON.stringify({ attributes, events, spans: describeSpans(declarations) }, null, 2)}\n`
+  return `${JSON.stringify({ attributes, events, spans: describeSpans(declarations), links: spanLinks }, null, 2)}\n`
 }
 
 /** One row for each metric, with the attributes that it has in any package. */

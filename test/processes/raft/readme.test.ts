@@ -10,11 +10,10 @@ import { startOptions } from '../../../infra/servers/process.ts'
 const root = join(import.meta.dirname, '..', '..', '..')
 const program = join(import.meta.dirname, 'counter.ts')
 
-test('the page of the log shows the replicated counter that is type-checked and run here, in fewer than 40 lines', () => {
+test('the page of the log links to the replicated counter that is run here, in fewer than 40 lines', () => {
   const page = readFileSync(join(root, 'packages', 'raft', 'README.md'), 'utf8')
-  const shown = /```ts\n([\s\S]*?)```/.exec(page)?.[1]
   const checked = readFileSync(program, 'utf8')
-  expect(shown).toBe(checked)
+  expect(page).toContain('(../../test/processes/raft/counter.ts)')
   expect(checked.trimEnd().split('\n').length).toBeLessThan(40)
 })
 

@@ -74,29 +74,6 @@ export class Catalogue {
   }
 }
 
-/**
- * The rows of the table below a heading, in the words of a catalogue: the first columns, with the code in them alone.
- */
-export function tableOf(markdown: string, heading: string, columns: number): readonly string[] {
-  const section = markdown.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? ''
-  const rows = section.split('\n').filter((line) => line.startsWith('| ') && !line.startsWith('| ---'))
-  return rows
-    .slice(1)
-    .map((row) =>
-      row
-        .split('|')
-        .slice(1, columns + 1)
-        .map((cell) =>
-          [...cell.matchAll(/`([^`]+)`/g)]
-            .map(([, code]) => code ?? '')
-            .toSorted()
-            .join(', '),
-        )
-        .join(' | '),
-    )
-    .toSorted()
-}
-
 function whole({ name, instrumentationScope }: ReadableSpan): string {
   return `${pattern(name)} | ${packageOf(instrumentationScope.name)}`
 }

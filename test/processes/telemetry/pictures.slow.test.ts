@@ -4,10 +4,11 @@ import type { ScopeMetrics } from '@opentelemetry/sdk-metrics'
 import type { ReadableSpan } from '@opentelemetry/sdk-trace'
 import { conventions, labels, spanAttributes, spanEvents } from '@verdict/protocol/telemetry'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { spanLinks } from '../../../infra/reference-generator/span-links.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { until } from '../../../infra/servers/until.ts'
 import { spanAttributes as logAttributes } from '../../../packages/raft/src/telemetry/names.ts'
-import { Catalogue, tableOf } from './catalogue.ts'
+import { Catalogue } from './catalogue.ts'
 import { picture, seenOf } from './picture.ts'
 import { Recorded } from './recorded.ts'
 import { fileOf, pictures, scenarios } from './scenarios.ts'
@@ -74,9 +75,8 @@ describe('the emitted telemetry', () => {
     if (isRewriting) writeFileSync(path, `${JSON.stringify({ spans, events, metrics }, null, 2)}\n`)
     else expect({ spans, events, metrics }).toEqual(JSON.parse(readFileSync(path, 'utf8')))
   })
-  test('matches the table of links and the declared events', () => {
-    const reference = readFileSync(new URL('../../../docs/reference/telemetry.md', import.meta.url), 'utf8')
-    expect(tableOf(reference, 'Links', 4)).toEqual(emitted.links)
+  test('matches the documented links and the declared events', () => {
+    expect(spanLinks.map(({ from, to }) => `${from} | ${to}`).toSorted()).toEqual(emitted.links)
 
     expect(emitted.events.map((line) => line.split(' | ')[0])).toEqual(
       expect.arrayContaining(Object.values<string>(spanEvents)),
