@@ -6,6 +6,7 @@ import {
   makeManifest,
   startCoordinator,
 } from '@verdict/coordinator'
+import { newestFormat } from '@verdict/coordinator/internal'
 import type { RaftSettings, ReplicaId, StoreIdentity } from '@verdict/raft'
 import { initSimulatedStore, openSimulatedStore } from '@verdict/raft/internal'
 import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
@@ -33,7 +34,8 @@ export class Group {
       replicas: size,
       paxos,
       batches = 0,
-    }: { readonly replicas: number; readonly paxos: number; readonly batches?: number },
+      oldFormat = 0,
+    }: { readonly replicas: number; readonly paxos: number; readonly batches?: number; readonly oldFormat?: number },
     roles: RoleSettings,
     raft: Partial<RaftSettings>,
     groupName = 'main',
@@ -45,7 +47,8 @@ export class Group {
     this.#consensus = paxos > 0 ? 'paxos' : 'raft'
     const prefix = groupName === 'main' ? 'n' : groupName
     const names = Array.from({ length: size }, (_, index) => `${prefix}${index + 1}`)
-    this.manifest = makeManifest(groupName, names, simulation.random.fork('manifest'), roles.keptEpochs)
+    const manifest = makeManifest(groupName, names, simulation.random.fork('manifest'), roles.keptEpochs)
+    this.manifest = oldFormat > 0 ? { ...manifest, format: newestFormat - 1 } : manifest
     for (const name of names) this.join(name)
   }
 

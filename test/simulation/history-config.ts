@@ -31,18 +31,24 @@ const shortPathName = 'shortPath'
 /** The name that lets the leader hold decisions (`Size.batches`). */
 export const batchesName = 'batches'
 
+/** The name that gives the group the previous format (`Size.oldFormat`). */
+const oldFormatName = 'oldFormat'
+
 /** Whether histories of every kind take a value of this name. */
 export function isCommonName(name: string): boolean {
-  return name === serversName || name === shortPathName || name === batchesName || name === hooksName
+  return [serversName, shortPathName, batchesName, hooksName, oldFormatName].includes(name)
 }
 
 /** Applies the given values that histories of every kind take. */
 export function withCommonValues(size: Size, given: Overrides = []): Size {
-  const { [serversName]: servers = 0, [shortPathName]: shortPath, [batchesName]: batches } = Object.fromEntries(given)
+  const values = Object.fromEntries(given)
+  const { [serversName]: servers = 0, [shortPathName]: shortPath, [batchesName]: batches } = values
+  const { [oldFormatName]: oldFormat } = values
   return {
     ...size,
     ...(shortPath && { shortPath }),
     ...(batches && { batches }),
+    ...(oldFormat && { oldFormat }),
     ...(hasHooks(given) && { hooks: 1 }),
     ...(servers > 0 && { replicas: servers, hasServers: true }),
   }

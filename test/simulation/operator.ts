@@ -1,3 +1,4 @@
+import { newestFormat } from '@verdict/coordinator/internal'
 import {
   encodePacket,
   type GroupId,
@@ -31,6 +32,9 @@ interface Reported {
 /** The name in commands that resolve a reported hazard and name its kind. */
 export const namingOperator = 'carol'
 
+/** The format is first requested within this time, and then again, because the request may get lost. */
+const raiseWithinMs = 3_000
+
 /** Share of commands about reported branches, if there are any. */
 const attention = 0.5
 
@@ -51,10 +55,18 @@ export class Operator {
   mayBeCommitted: (id: TransactionId) => boolean = () => false
 
   /** `perSecond` is the rate of commands; 0 sends none. */
-  constructor(simulation: Simulation, group: GroupId, participants: readonly string[], perSecond: number) {
+  constructor(
+    simulation: Simulation,
+    group: GroupId,
+    participants: readonly string[],
+    { perSecond, raisesFormat }: { readonly perSecond: number; readonly raisesFormat: boolean },
+  ) {
     this.#group = group
     this.#participants = participants
-    this.process = simulation.process('operator', (world) => this.#main(world, perSecond))
+    this.process = simulation.process('operator', (world) => {
+      if (raisesFormat) this.#raiseFormatLater(world)
+      return this.#main(world, perSecond)
+    })
     if (perSecond > 0) simulation.network.observe((message) => this.#see(message))
   }
 
@@ -96,6 +108,17 @@ export class Operator {
         this.#order(world, id, { kind: 'resolve', participant, by: namingOperator, because, hazards }, inbox)
       }
     }
+  }
+
+  #raiseFormatLater(world: SimulatedWorld): void {
+    const { bus, clock, random } = world
+    clock.after(random.fraction() * raiseWithinMs, () => {
+      if (this.#stopped) return
+      const packet = encodePacket({ request: 1, message: { type: 'upgrade', to: newestFormat } })
+      const replyTo = under.inbox(me, makeToken<InboxToken>(random.bytes(12)))
+      bus.publish(under.operate(this.#group, me), packet, { replyTo })
+      this.#raiseFormatLater(world)
+    })
   }
 
   #order({ bus }: SimulatedWorld, id: TransactionId, order: Order, replyTo: string): void {

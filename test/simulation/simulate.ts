@@ -39,6 +39,7 @@ const usage = `npm run lab -- simulate [--seeds N] [--from S | --seed S] [--with
   --with N=V set a fault's rate, or a value of the workload or the size (fault-rates.ts, clients.ts, system.ts)
   --with servers=3  give each of so many replicas its own NATS server, and break their links; not for bursts
   --with batches=1  let the leader hold decisions as in production, or with 2 even if no other commit is under way
+  --with oldFormat=1  give the group the previous format, which with 2 an operator raises during the faults
   --with hooks=1  give the resources statement hooks as in production, so that branches wait for earlier commits
   --with chains=1  run histories of call chains instead; further --with set the rates of their faults
   --with http=1  run histories of HTTP requests instead; further --with set the rates of their faults

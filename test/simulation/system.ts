@@ -29,6 +29,8 @@ export interface Size {
    * production, which is rare with so few clients and rows. 2 is those of all interactive transactions.
    */
   readonly batches?: number
+  /** With 1 the group has the previous format. With 2 an operator also raises it at some moment. The default is 0. */
+  readonly oldFormat?: number
   /** Whether the resources have statement hooks as in production (rule R38), above 0. The default is 0. */
   readonly hooks?: number
   /** Whether the group is on Paxos, above 0, or on Raft, the default. */
@@ -126,7 +128,8 @@ export class System {
         )
     const participants = this.banks.map(({ name }) => name)
     const { group, members } = this
-    this.operator = new Operator(simulation, groupIdOf(group.manifest), participants, size.ordersPerSecond)
+    const duties = { perSecond: size.ordersPerSecond, raisesFormat: size.oldFormat === 2 }
+    this.operator = new Operator(simulation, groupIdOf(group.manifest), participants, duties)
     const { deferring, faultyJobs } = isCustom ? { deferring: 0, faultyJobs: 0 } : workload
     this.jobClient = faultyJobs > 0 ? new JobClient(simulation, this.banks, faultyJobs) : undefined
     this.callOperator =

@@ -142,6 +142,8 @@ const searches: readonly Search[] = [
     [manyBatches],
     [manyBatches, shortPath, ['guarded', 0.8]],
     [manyBatches, ['snapshots', 1]],
+    [['oldFormat', 1]],
+    [['oldFormat', 2]],
   ]),
   simulator('mixes', 2, [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),
   ...Object.entries({ chains: 500, http: 250, deadlocks: 250, snapshots: 500, visibility: 250, refusals: 250 }).map(

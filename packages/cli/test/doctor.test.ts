@@ -262,6 +262,11 @@ test.each<[string, number, (ageMs: number) => Partial<Examination>, RegExp]>([
   expect(findingsAfter(limitMs + 1)).toMatchObject([{ level: 'act', cure: expect.stringMatching(cure) }])
 })
 
+test('a group that keeps format 4, so that it can be rolled back, has no finding', () => {
+  const kept = { format: 4, newestFormat: 5 }
+  expect(examine(group({ n1: kept, n2: kept, n3: kept }))).toEqual(examine(group()))
+})
+
 test('the same finding from several instances is reported once', () => {
   const instances = [1, 2].map((left) => instance('payments', '0.3.0', { condition: broken(left) }))
   expect(examine(group({}, {}, { instances })).findings).toHaveLength(1)

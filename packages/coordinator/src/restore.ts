@@ -11,7 +11,7 @@ import {
 } from './core/machine/command.ts'
 import { lastRevision } from './core/machine/coordination/revisions.ts'
 import { type Applied, currentVersion, decisions } from './core/machine/decisions.ts'
-import { formatOf } from './core/machine/format.ts'
+import { formatOf, leftStoresFormat } from './core/machine/format.ts'
 import { restoreOwner, storeOf } from './core/machine/participant-stores.ts'
 import { epochOf, epochsOfFreshIds } from './core/machine/retention.ts'
 import { defaultSettings } from './core/settings.ts'
@@ -117,7 +117,8 @@ export async function restoreIn(
   try {
     await leading
     const { decided: later, ofSessions } = replayLogTail(new OverlaySpace(running.space), laterEntries)
-    await propose({ kind: 'upgrade', to: currentVersion.newestFormat })
+    // A higher format is left to the operator, so that the previous release can still run the restored group.
+    await propose({ kind: 'upgrade', to: leftStoresFormat })
     // Settings get the values that clients have received. One whose change was never committed is in doubt, and may
     // take effect at any time. Locks end with the restore.
     for (let from = 0; from < ofSessions.length; from += proposedAtOnce)

@@ -505,6 +505,8 @@ test('R13: a restored group resends no outcome that a group with a short retenti
     // What was decided at the end of an epoch, under an id of the one before, is forgotten one epoch later.
     const [restoring] = commands.filter(({ kind }) => kind === 'restore')
     expect(restoring).toMatchObject({ rowsSinceMs: wallMs - defaultSettings.epochMs / 2 })
+    // The previous release can still run the group.
+    expect(commands.filter(({ kind }) => kind === 'upgrade')).toEqual([{ kind: 'upgrade', to: 4 }])
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

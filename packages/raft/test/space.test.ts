@@ -54,6 +54,18 @@ test('reads return every earlier write: collected, being written, or on disk', a
   )
 })
 
+test('a key that is deleted before it has reached the disk is not written at all', () => {
+  const space = new OverlaySpace(storeOf(new Map([['stored', Uint8Array.of(1)]])))
+  space.put('being-written', Uint8Array.of(1))
+  space.take()
+  const names = ['new', 'stored', 'being-written']
+  for (const name of names) space.put(name, Uint8Array.of(2))
+  for (const name of names) space.delete(name)
+  expect(names.map((name) => space.get(name))).toEqual([undefined, undefined, undefined])
+  space.landed()
+  expect([...space.take().keys()]).toEqual(['stored', 'being-written'])
+})
+
 test('a value is read from the store once, and again when a state image has replaced it', () => {
   const disk = new Map([['a', Uint8Array.of(1)]])
   const read: string[] = []

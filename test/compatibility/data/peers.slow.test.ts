@@ -72,7 +72,12 @@ describe.skipIf(!canRun).each(['server', ...names])(`%s runs ${previousVersion}`
     postgres = end.use(await startPostgres())
     old = checkOutPreviousRelease(join(cluster.folder, 'old'), commits[previousVersion])
     const server = releaseOf('server')
-    await cluster.start({ program: server.verdict.slice(1), environment: server.env })
+    // The group is older than the upgrade, so it has the format of the previous release.
+    await cluster.start({ program: old.verdict.slice(1), environment: old.env })
+    if (server !== old) {
+      await cluster.member('a').stop()
+      await cluster.start({ program: server.verdict.slice(1), environment: server.env })
+    }
     tokens.operator = await cluster.addressFor('ops', '--role', 'operator')
     for (const name of names) {
       await query(postgres, `create database ${name}`)

@@ -81,7 +81,7 @@ export function checkMembers(examination: Examination): readonly Finding[] | und
   ]
 }
 
-/** All processes run the same release, and the group uses its newest format. */
+/** All processes run the same release, and the group's format has every feature. */
 export function checkVersions(examination: Examination): readonly Finding[] | undefined {
   const reports = reportsOf(examination)
   if (reports.length === 0) return undefined
@@ -112,10 +112,13 @@ function behind(
   }
 }
 
+/** A group of this format has every feature. A later one only saves work, so keeping the way back open is no problem. */
+const completeFormat = 4
+
 function formatFinding(reports: readonly StatusReport[]): readonly Finding[] {
   const format = Math.max(...reports.map((report) => report.format ?? 1))
   const readable = Math.min(...reports.map(({ newestFormat = 1 }) => newestFormat))
-  return finding(readable > format, {
+  return finding(Math.min(readable, completeFormat) > format, {
     key: 'format',
     level: 'wait',
     summary: `The group uses format ${format}, but its replicas support format ${readable}. Some features are disabled until you raise the format.`,
