@@ -1,5 +1,4 @@
-import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
+import { existsSync, globSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join, normalize, posix } from 'node:path'
 import { dts } from 'rolldown-plugin-dts'
 import { whyNodeIsOld } from './node-version.mjs'
@@ -33,14 +32,17 @@ const declaredPackages = (...except) => ({
 })
 
 /**
- * Bundles the entry of msgpackr that does not load the native add-on. As a dependency, msgpackr would install that
- * add-on, whose build script makes `pnpm add` fail. lmdb gets the same copy in place of its own, because Verdict never
- * uses its encoder.
+ * Bundles one copy of msgpackr. As a dependency, it would install a build script that makes `pnpm add` fail. Only lmdb
+ * gets the entry for Node, which gives that copy its native reader of strings. So coordinators decode faster, and a
+ * service on SQL loads no add-on, which its bundler would have to handle.
  */
-const msgpackrFile = createRequire(join(folder, '../protocol/package.json')).resolve('msgpackr/index-no-eval')
+const msgpackrHome = realpathSync(join(folder, '../protocol/node_modules/msgpackr'))
 const bundledMsgpackr = {
   name: 'bundled-msgpackr',
-  resolveId: (id) => (id === 'msgpackr' ? msgpackrFile : undefined),
+  resolveId(id, importer) {
+    if (id !== 'msgpackr') return undefined
+    return join(msgpackrHome, /node_modules[\\/]lmdb[\\/]/.test(importer) ? 'node-index.js' : 'index.js')
+  },
 }
 
 /** Lets all code find an SDK that a service has registered through an older copy of the OpenTelemetry API. */
@@ -60,16 +62,17 @@ const common = {
   checks: { eval: false, bundlerTimings: false },
 }
 
-/** lmdb's own loader looks beside its package.json, which a bundle does not have. */
-const lmdbLoader = {
-  name: 'lmdb-loader',
-  resolveId: (id) => (id === 'node-gyp-build-optional-packages' ? '\0lmdb-loader' : undefined),
-  load: (id) => (id === '\0lmdb-loader' ? { code: loader, moduleType: 'js' } : undefined),
+/** The loaders of both add-ons look beside their package.json, which a bundle does not have. */
+const addOnLoaders = {
+  name: 'add-on-loaders',
+  resolveId: (id) => (Object.hasOwn(loaders, id) ? `\0${id}` : undefined),
+  load: (id) =>
+    id.startsWith('\0') && loaders[id.slice(1)] ? { code: loaders[id.slice(1)], moduleType: 'js' } : undefined,
 }
-const loader = `import { createRequire } from 'node:module'
-export default function load() {
+const loader = (name, library) => `import { createRequire } from 'node:module'
+function load() {
   const require = createRequire(import.meta.url)
-  const home = '@lmdb/lmdb-' + process.platform + '-' + process.arch
+  const home = '@${library}/${library}-' + process.platform + '-' + process.arch
   const errors = []
   for (const file of process.platform === 'linux' ? ['node.napi.glibc.node', 'node.napi.musl.node'] : ['node.napi.node']) {
     try {
@@ -78,8 +81,13 @@ export default function load() {
       errors.push(error)
     }
   }
-  throw new Error('LMDB has no binary for ' + process.platform + ' on ' + process.arch + ': was it installed without optional dependencies?', { cause: errors[0] })
+  throw new Error('${name} has no binary for ' + process.platform + ' on ' + process.arch + ': was it installed without optional dependencies?', { cause: errors[0] })
 }`
+const loaders = {
+  'node-gyp-build-optional-packages': `${loader('LMDB', 'lmdb')}\nexport default load`,
+  // msgpackr works without it.
+  'msgpackr-extract': `${loader('msgpackr', 'msgpackr-extract')}\nexport const { extractStrings } = load()`,
+}
 
 const ifNodeIsOld = (fail) =>
   `{ const why = (${whyNodeIsOld.toString()})('${manifest.engines.node}'); if (why) { ${fail} } }`
@@ -163,7 +171,7 @@ export default [
       [peerChecks]: join(folder, 'optional-peers.ts'),
     },
     transform: { target: 'es2025' }, // compiles `using`, which some of the users' bundlers cannot parse
-    plugins: [bundledMsgpackr, registeredApi, declaredPackages('zod'), lmdbLoader, licences, consoleFiles],
+    plugins: [bundledMsgpackr, registeredApi, declaredPackages('zod'), addOnLoaders, licences, consoleFiles],
     output: {
       dir: dist,
       cleanDir: true,

@@ -53,6 +53,8 @@ test('the packed file installs with npm, loads little, commits a transaction and
   expect(loaded.sources.filter((file) => file.includes('/locales/'))).toEqual([expect.stringContaining('/en.js')])
   const unused = /packages\/(admin|broker|cli|coordinator|http|lmdb|mysql|nestjs|postgres|raft|server|testing)\//
   expect(loaded.sources.filter((file) => unused.test(file))).toEqual([])
+  const withLmdb = await loadedBy(user, '-e', "require('verdict/lmdb')")
+  expect(withLmdb.packages).toEqual(expect.arrayContaining(['@lmdb', '@msgpackr-extract']))
   const help = await loadedBy(user, 'node_modules/verdict/dist/bin.cjs', '--help')
   expect(new Set(help.packages)).toEqual(new Set(['verdict']))
   expect(help.sources.filter((file) => !file.includes('/commander/')).toSorted()).toEqual(
