@@ -1,4 +1,18 @@
-// What a typical service needs. The reference describes these options in full, and the others in one sentence.
+// What a typical service needs. The reference describes these in full, and the others in one sentence.
+
+/** Functions and methods. */
+export const essentialFunctions: readonly string[] = [
+  'startService',
+  'Verdict.transaction',
+  'Verdict.join',
+  'Transaction.on',
+  'Transaction.after',
+  'refuse',
+  'allowRefusal',
+  'afterCommit',
+  'emitAfterCommit',
+  'outside',
+]
 
 /** Options, by the type that heads their table. */
 export const essentialOptions: Readonly<Record<string, readonly string[]>> = {

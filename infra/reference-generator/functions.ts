@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import type { Context } from './context.ts'
-import { code, paragraphs } from './markdown.ts'
+import { essentialFunctions } from './essentials.ts'
+import { code, paragraphs, summary } from './markdown.ts'
 import { entryOf, homeOf, indexOf } from './packages.ts'
 
 /** The type check of the repository compiles this file. */
@@ -17,11 +18,12 @@ export function writeFunction([path = '']: readonly string[], { page, declaratio
   const [name = '', method] = path.split('.')
   const home = homeOf(name, declarations)
   const { doc, usage } = declarations.functionOf(indexOf(home), name, method)
+  const describe = essentialFunctions.includes(path) ? paragraphs : summary
   const variable = variables[name]
   const imports = variable === undefined ? `import { ${name} } from '${entryOf(home)}'\n\n` : ''
   return [
     code(method === undefined ? usage : `${variable ?? name}.${usage}`),
-    paragraphs(doc.replaceAll(inlineExample, '.'), page),
+    describe(doc.replaceAll(inlineExample, '.'), page),
     `\`\`\`ts\n${imports}${exampleOf(path)}\n\`\`\``,
   ].join('\n\n')
 }

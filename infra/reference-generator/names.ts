@@ -4,7 +4,7 @@ import { defaultSettings as participantDefaults } from 'verdict'
 import type { Context } from './context.ts'
 import type { Declarations, Declared } from './declarations.ts'
 import { essentialOptions, omittedOptions } from './essentials.ts'
-import { cell, code, link, summary, table } from './markdown.ts'
+import { cell, code, summary, table } from './markdown.ts'
 import { homeOf, indexOf } from './packages.ts'
 
 const entries = fileURLToPath(new URL('../../packages/entries/src', import.meta.url))
@@ -14,6 +14,7 @@ const defaults: Readonly<Record<string, object>> = {
   ParticipantSettings: participantDefaults,
 }
 
+const allOf = new Intl.ListFormat('en-GB')
 const anyOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })
 
 /** What every error has. */
@@ -68,20 +69,6 @@ export function writeOptions(types: readonly string[], { page, declarations }: C
   return [first, 'The further options are:', second].join('\n\n')
 }
 
-/** The options of a type that another type lacks, and the names of those that both have: `LeadOptions LockOptions`. */
-export function writeDifferences([type = '', base = '']: readonly string[], context: Context): string {
-  const { page, declarations, sections } = context
-  const known = membersOf([base], declarations).map(({ name }) => name)
-  const members = membersOf([type], declarations)
-  const common = members.filter(({ name }) => known.includes(name))
-  const own = members.filter((one) => !common.includes(one))
-  const names = common.map(({ name }) => code(name)).join(', ')
-  return [
-    ...(own.length > 0 ? [optionTable(type, own, page, summary)] : []),
-    `These options are the same as in ${link(code(base), sections.get(base) ?? '', page)}: ${names}.`,
-  ].join('\n\n')
-}
-
 /** The required options come first. */
 function optionTable(type: string, members: readonly Declared[], page: string, describe: typeof cell): string {
   const rows = members
@@ -109,26 +96,23 @@ function otherValues({ type }: Declared, row: string): string {
 
 /** The methods and fields of an object that a service gets, without the methods that have their own sections. */
 export function writeMethods(types: readonly string[], context: Context): string {
-  return memberTable(types, context, cell)
+  const [type = ''] = types
+  const rows = ownMembers(types, context).map((one) => [code(one.usage), summary(docOf(one, type), context.page)])
+  return table([code(type), ''], rows)
 }
 
-/** The same in short form. */
+/** The same as one sentence, for members whose names explain them. */
 export function writeMembers(types: readonly string[], context: Context): string {
-  return memberTable(types, context, summary)
+  const [type = ''] = types
+  return `${code(type)} has ${allOf.format(ownMembers(types, context).map(({ usage }) => code(usage)))}.`
 }
 
-function memberTable(
-  types: readonly string[],
-  { page, declarations, sections }: Context,
-  describe: typeof cell,
-): string {
+function ownMembers(types: readonly string[], { declarations, sections }: Context): readonly Declared[] {
   const [type = ''] = types
   const members = membersOf(types, declarations).filter(({ name }) => !internalMembers.has(`${type}.${name}`))
   const isError = members.some(({ name }) => name === 'stack')
   const hasSection = (name: string): boolean => types.some((one) => sections.has(`${one}.${name}`))
-  const own = members.filter(({ name }) => !hasSection(name) && !(isError && ofErrors.has(name)))
-  const rows = own.map((one) => [code(one.usage), describe(docOf(one, type), page)])
-  return table([code(type), ''], rows)
+  return members.filter(({ name }) => !hasSection(name) && !(isError && ofErrors.has(name)))
 }
 
 function membersOf(types: readonly string[], declarations: Declarations): readonly Declared[] {

@@ -5,12 +5,11 @@ import type { Context } from './context.ts'
 import { Declarations } from './declarations.ts'
 import { writeCodes, writeErrorList, writeErrors } from './errors.ts'
 import { writeExits } from './exits.ts'
-import { writeFaults } from './faults.ts'
 import { writeFunction } from './functions.ts'
 import { writeGuarantees } from './guarantees.ts'
 import { writeLimits } from './limits.ts'
 import { anchorOf, wrapProse } from './markdown.ts'
-import { writeDifferences, writeEntries, writeMembers, writeMethods, writeNames, writeOptions } from './names.ts'
+import { writeEntries, writeMembers, writeMethods, writeNames, writeOptions } from './names.ts'
 import { drawPictures } from './pictures.ts'
 import { writeSettings } from './settings.ts'
 import { writeMetrics, writeTelemetryData } from './telemetry.ts'
@@ -28,13 +27,11 @@ const writers: Readonly<Record<string, (subjects: readonly string[], context: Co
   names: writeNames,
   entries: writeEntries,
   options: writeOptions,
-  differences: writeDifferences,
   methods: writeMethods,
   members: writeMembers,
   errors: writeErrors,
   errorList: writeErrorList,
   codes: writeCodes,
-  faults: writeFaults,
   guarantees: writeGuarantees,
   exits: writeExits,
   settings: writeSettings,
@@ -79,11 +76,11 @@ function sectionsOf(path: string, text: string): [name: string, section: string]
   const written = text.replaceAll(part, '$1')
   return [
     ...written.matchAll(
-      /^##+ (.*)$|^<!-- reference: (?:(?:options|methods|members|function|errors|errorList) (.*) -->$|differences (\w+))/gm,
+      /^##+ (.*)$|^<!-- reference: (?:options|methods|members|function|errors|errorList) (.*) -->$/gm,
     ),
-  ].flatMap(([, heading, subjects, type]) => {
+  ].flatMap(([, heading, subjects = '']) => {
     if (heading !== undefined) anchor = anchorOf(heading)
-    const names = heading === undefined ? (subjects ?? type ?? '').split(' ') : namesIn(heading, path)
+    const names = heading === undefined ? subjects.split(' ') : namesIn(heading, path)
     return names.map((name) => [name, `${path}#${anchor}`] satisfies [string, string])
   })
 }

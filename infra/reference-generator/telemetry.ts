@@ -18,6 +18,15 @@ interface Span {
   readonly events: readonly string[]
 }
 
+interface Metric {
+  readonly name: string
+  readonly packages: readonly string[]
+  readonly instrument: string
+  readonly unit: string
+  readonly attributes: readonly string[]
+  readonly description: string
+}
+
 /** Spans that no scenario emits, in the format of emitted.json. `barrier` needs a commit while a snapshot opens. */
 const furtherSpans = ['barrier | coordinator | INTERNAL |  | ']
 
@@ -40,7 +49,7 @@ function describeSpans(declarations: Declarations): readonly (Span & { descripti
   }))
 }
 
-/** The text of telemetry.json: every span with its attributes and events, and what each of them means. */
+/** The text of telemetry.json: every span and metric with its attributes, and what each of them means. */
 export function writeTelemetryData(declarations: Declarations): string {
   const eventDocs = docsOf(declarations, [names, 'spanEvents'], [logNames, 'proposerEvents'])
   const events = emitted.events.map((line) => {
@@ -49,26 +58,26 @@ export function writeTelemetryData(declarations: Declarations): string {
   })
   const own = docsOf(declarations, [names, 'spanAttributes'], [names, 'labels'], [logNames, 'spanAttributes'])
   const attributes = Object.fromEntries([...own, ...docsOf(declarations, [names, 'conventions'])])
-  return `${JSON.stringify({ attributes, events, spans: describeSpans(declarations), links: spanLinks }, null, 2)}\n`
+  const data = { attributes, events, spans: describeSpans(declarations), links: spanLinks, metrics: describeMetrics() }
+  return `${JSON.stringify(data, null, 2)}\n`
 }
 
-/** One row for each metric, with the attributes that it has in any package. */
-export function writeMetrics(): string {
+/** Each metric, with the attributes that it has in any package. */
+function describeMetrics(): readonly Metric[] {
   const all = [...Object.values(metrics), ...Object.values(logMetrics)]
   const lines = emitted.metrics.map((line) => line.split(' | '))
-  const rows = [...Map.groupBy(lines, ([name = '']) => name)].map(([name, ofPackages]) => {
+  return [...Map.groupBy(lines, ([name = '']) => name)].map(([name, ofPackages]) => {
+    const [, , instrument = '', unit = ''] = ofPackages[0] ?? []
     const attributes = new Set(ofPackages.flatMap((line) => namesIn(line[4] ?? '')))
-    const own = [...attributes].filter((attribute) => !isImplied(attribute, name))
     const { description = '' } = all.find((one) => one.name === name)?.options ?? {}
-    return [code(name), ofPackages[0]?.[2] ?? '', own.toSorted().map(code).join(', '), description]
+    const packages = ofPackages.map(([, home = '']) => home)
+    return { name, packages, instrument, unit, attributes: [...attributes].toSorted(), description }
   })
-  return table(['Metric', 'Instrument', 'Attributes', 'What it measures'], rows)
 }
 
-/** Whether all metrics with this prefix have the attribute, as the page says. */
-function isImplied(attribute: string, metric: string): boolean {
-  if (attribute === 'verdict.replica') return /^verdict\.(?:coordinator|raft)\./.test(metric)
-  return attribute === 'verdict.participant' && metric.startsWith('verdict.participant.')
+export function writeMetrics(): string {
+  const rows = describeMetrics().map(({ name, description }) => [code(name), description])
+  return table(['Metric', 'What it measures'], rows)
 }
 
 function namesIn(list: string): readonly string[] {

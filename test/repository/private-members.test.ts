@@ -11,7 +11,8 @@ const code = sources('packages/*/src/**/*.ts')
   .map(({ text }) => withoutComments(text))
   .join('\n')
 
-const listed = [...page.matchAll(/^\|[^|]*\|([^|]*)\|/gm)]
+const list = textOf('test/repository/private-members.txt')
+const listed = [...page.matchAll(/^\|[^|]*\|([^|]*)\|/gm), ...list.matchAll(/^[^#|\n]+\|([^|]*)\|/gm)]
   .flatMap(([, members = '']) => members.match(/`[^`]+`/g) ?? [])
   .flatMap((path) => path.match(/[\w$]+/g) ?? [])
 

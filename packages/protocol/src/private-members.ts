@@ -1,4 +1,4 @@
-// Checks for private members of the service's packages. docs/internals/private-members.md lists those members.
+// Checks for private members of the service's packages. See docs/internals/private-members.md.
 import { warnOnce } from './warning.ts'
 
 /** An effect of a change that can be wrong data, and the class of the error by which the change is refused. */

@@ -1,5 +1,5 @@
 // Every name that spans and metrics of client, coordinator, participant and resources carry;
-// `packages/raft/src/telemetry.ts` has the log's own. docs/reference/telemetry.md lists them all, made of these doc
+// `packages/raft/src/telemetry.ts` has the log's own. docs/telemetry.json lists them all, made of these doc
 // comments and of what a run emits.
 
 /** Attributes of the semantic conventions (1.45, stable), as far as they are used here. */

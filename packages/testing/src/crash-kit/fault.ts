@@ -1,23 +1,19 @@
-/** All faults that the kit finds, by their causes. */
-export const faultKinds = {
-  outside: "The operation writes outside the branch's transaction.",
-  ended: "The operation commits or rolls back the branch's transaction itself.",
-  race: 'An update is lost when two calls run at the same time.',
-  unawaited: 'The operation does not await a statement.',
-  swallowed: 'The operation continues after a failed statement, and commits the rest of its work.',
-  memory: 'State from a run that was rolled back affects the next run.',
-  varies: 'The operation behaves differently in two runs on the same data.',
-  locked: 'The operation leaves a lock behind.',
-  unplain: 'The result cannot be serialized, or the caller would receive a different value.',
-  slow: 'The operation does not return in time.',
-  network: 'The operation opens a network connection or sends a request.',
-  refused: 'The example call is refused.',
-  unseen: 'The example call changes nothing that `state` returns.',
-  unsteady: '`reset` does not restore the same data each time.',
-} as const
-
 /** The kinds of faults that `crashTest` can find: docs/guides/testing.md#testing-crashes. */
-export type FaultKind = keyof typeof faultKinds
+export type FaultKind =
+  | 'outside' // The operation writes outside the branch's transaction.
+  | 'ended' // The operation commits or rolls back the branch's transaction itself.
+  | 'race' // An update is lost when two calls run at the same time.
+  | 'unawaited' // The operation does not await a statement.
+  | 'swallowed' // The operation continues after a failed statement, and commits the rest of its work.
+  | 'memory' // State from a run that was rolled back affects the next run.
+  | 'varies' // The operation behaves differently in two runs on the same data.
+  | 'locked' // The operation leaves a lock behind.
+  | 'unplain' // The result cannot be serialized, or the caller would receive a different value.
+  | 'slow' // The operation does not return in time.
+  | 'network' // The operation opens a network connection or sends a request.
+  | 'refused' // The example call is refused.
+  | 'unseen' // The example call changes nothing that `state` returns.
+  | 'unsteady' // `reset` does not restore the same data each time.
 
 /** A fault that `crashTest` found at one crash point. */
 export interface Fault {
