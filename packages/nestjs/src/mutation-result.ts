@@ -104,7 +104,7 @@ class Comparison {
       // A replay that has its class calls the method or loads the lazy relation again.
       const isInherited = name in replay && !Object.hasOwn(replay, name)
       if (value === failed || typeof value === 'function' || (isPromise(read) && isInherited)) continue
-      const isStored = value === undefined || (Object.hasOwn(replay, name) && !isJson && !isPromise(read))
+      const isStored = Object.hasOwn(replay, name) ? !isJson && !isPromise(read) : value === undefined
       const copy = isStored ? attempt(() => Reflect.get(replay, name)) : this.#store(pair, name, value)
       await this.compare({ original: value, replay: copy, path }, field.type, nodes)
     }

@@ -94,7 +94,7 @@ class Row {
   }
 
   toJSON(): object {
-    return { id: 'masked' }
+    return { id: 'masked', hidden: 'only in JSON' }
   }
 }
 
@@ -223,7 +223,9 @@ test('a repeat has the getters of a class that it cannot find', async () => {
 
 test('a repeat has the members of a row, and not its JSON', async () => {
   result = new Row()
-  await expectTwice('mutation { receipt { id number } }', { receipt: { id: 8, number: 'of a row' } })
+  await expectTwice('mutation { receipt { id number hidden } }', {
+    receipt: { id: 8, number: 'of a row', hidden: null },
+  })
 })
 
 test('a repeat finds the members of a union by their classes', async () => {
