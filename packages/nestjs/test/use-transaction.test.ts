@@ -9,7 +9,6 @@ import {
   Header,
   HttpCode,
   Inject,
-  Param,
   ParseIntPipe,
   Post,
   Redirect,
@@ -102,7 +101,7 @@ class Payments {
         ({ object: user, empty: '', none: [], part: ['shop', user.sub], list: ['shop', user.id] })[params.kind],
     },
   })
-  scoped(@Param('kind') _: string) {
+  scoped() {
     return shop.pay()
   }
 
