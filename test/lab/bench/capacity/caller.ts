@@ -10,12 +10,15 @@ import {
   type Found,
   type GroupId,
   type InboxToken,
+  type InstanceId,
   type Message,
   makeId,
   makeToken,
   namespace,
+  type OwnerName,
   ownerName,
   type Packet,
+  type ParticipantName,
   parseGroupId,
   sealList,
   subjects,
@@ -23,9 +26,8 @@ import {
 } from '@verdict/protocol'
 import { type Bus, systemRandom } from '@verdict/runtime'
 import { until } from '../../../../infra/servers/until.ts'
-import type { Participant } from './participant.ts'
 
-export const owner = ownerName('orders')
+export const owner: OwnerName = ownerName('orders')
 
 /** A commit is repeated only when it must have been lost, because each repeat makes the leader send prepares. */
 const repeatAfterMs = 5_000
@@ -34,6 +36,11 @@ const askAgainMs = 500
 const terms = { type: 'commit', leftMs: 60_000, ageMs: 2, thenApplied: true } as const
 
 const of = subjects(namespace())
+
+interface Participant {
+  readonly name: ParticipantName
+  readonly instance: InstanceId
+}
 
 export interface Sealed {
   readonly id: TransactionId

@@ -4,21 +4,31 @@ import {
   branchOf,
   type Digest,
   decodePacket,
+  digestOf,
+  type Epoch,
   encodePacket,
   type GroupId,
   type InstanceId,
   type Message,
+  makeId,
   makeToken,
+  maxIdsPerMessage,
   namespace,
   type OutcomeMessage,
   type ParticipantName,
+  parseGroupId,
+  participantName,
   subjects,
+  type Token,
   type TransactionId,
 } from '@verdict/protocol'
 import { type Bus, type BusMessage, type PublishOptions, systemRandom } from '@verdict/runtime'
+import { owner } from './caller.ts'
 
 /** How long the SDK lets an acknowledgement wait for other messages, if no client waits for it. */
 const unhurried: PublishOptions = { patienceMs: 20 }
+
+export const participantNames: readonly ParticipantName[] = [participantName('inventory'), participantName('payments')]
 
 const of = subjects(namespace())
 
@@ -29,9 +39,18 @@ export class Participant {
   /** The caller asks for each vote, so the leader sends a prepare only if a vote is late or the commit is repeated. */
   prepares = 0
   readonly #bus: Bus
+  readonly #group: GroupId
   readonly #votes: string
+  readonly #rowsPerEpoch: number
+  #floor = 0 as Epoch
+  #unsweptRows = 0
 
-  constructor(bus: Bus, group: GroupId, name: ParticipantName) {
+  /**
+   * @param rowsPerEpoch how many rows it makes up for each epoch that expires, because the leader is asked about each
+   */
+  constructor(bus: Bus, group: GroupId, name: ParticipantName, rowsPerEpoch: number) {
+    this.#group = group
+    this.#rowsPerEpoch = rowsPerEpoch
     this.name = name
     this.#bus = bus
     this.#votes = of.vote(group, name)
@@ -46,7 +65,12 @@ export class Participant {
     const { message } = decodePacket(payload)
     if (message.type === 'seal') this.#vote(message, 0)
     else if (message.type === 'outcome') this.#apply(message)
-    else if (message.type === 'prepare') {
+    else if (message.type === 'sweepAnswer') this.#sweep()
+    else if (message.type === 'announce' && message.horizon > this.#floor) {
+      this.#unsweptRows += (message.horizon - this.#floor) * this.#rowsPerEpoch
+      this.#floor = message.horizon
+      this.#sweep()
+    } else if (message.type === 'prepare') {
       this.prepares += 1
       this.#vote(message, message.sentMs ?? 0)
     }
@@ -68,6 +92,17 @@ export class Participant {
     const nowMs = performance.now()
     const times = sentMs !== undefined && { times: [sentMs, nowMs, nowMs] }
     this.#send({ type: 'ack', id, digest, instance: this.instance, applied: outcome, ...times }, mayWait && unhurried)
+  }
+
+  /** Asks whether the next rows of expired epochs may be deleted. */
+  #sweep(): void {
+    const { name: group, incarnation } = parseGroupId(this.#group)
+    const rows = Array.from({ length: Math.min(this.#unsweptRows, maxIdsPerMessage) }, () => {
+      const id = makeId({ group, incarnation, epoch: this.#floor, owner, mark: 'once' }, systemRandom.bytes(12))
+      return { id, digest: digestOf(id, []), token: makeToken<Token>(systemRandom.bytes(12)) }
+    })
+    this.#unsweptRows -= rows.length
+    if (rows.length > 0) this.#send({ type: 'sweep', instance: this.instance, rows })
   }
 
   #send(message: Message, options?: PublishOptions): void {

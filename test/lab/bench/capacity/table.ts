@@ -1,4 +1,5 @@
 import { median, spreadOf, textOf } from '../common/median.ts'
+import type { Restart } from './restart.ts'
 import type { Turn } from './turn.ts'
 
 interface Column {
@@ -42,6 +43,14 @@ export function printRatios(name: string, ours: readonly Turn[], theirs: readonl
   const ratio = (figure: keyof Turn): string =>
     textOf(spreadOf(ours.map((turn, round) => turn[figure] / (theirs[round]?.[figure] ?? Number.NaN))))
   console.log(`${name}: CPU ${ratio('sum')}, rate ${ratio('perSecond')}, p99 ${ratio('p99Ms')}`)
+}
+
+export function printRestarts(name: string, restarts: readonly Restart[]): void {
+  const times = (figure: keyof Restart): string => {
+    const { median: middle, min, max } = spreadOf(restarts.map((restart) => restart[figure]))
+    return `${middle.toFixed(0)} ms (${min.toFixed(0)}..${max.toFixed(0)})`
+  }
+  console.log(`${name} pauses for ${times('pauseMs')} after a kill, and a server starts in ${times('startMs')}.`)
 }
 
 function printCells(name: string, cellOf: (column: Column) => string): void {
