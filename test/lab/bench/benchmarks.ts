@@ -13,7 +13,7 @@ const transfer = () => import('./transfer/transfer.ts')
 export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
   Object.entries<Benchmark>({
     transfer: { what: 'measures a transfer across two services and compares it with a baseline', run: transfer },
-    http: { what: "compares the README's order with a saga", run: transfer, flag: '--http' },
+    http: { what: "compares the README's order with a saga on DBOS or Restate", run: transfer, flag: '--http' },
     counts: {
       what: 'counts the work of one transfer, such as its messages and allocations',
       run: transfer,

@@ -10,7 +10,9 @@ const fields = {
   before: 'ofBefore',
   floor: 'ofFloor',
   logged: 'ofLogged',
+  'old-servers': 'ofBefore',
   'one-phase': 'ofOnePhase',
+  restate: 'ofRestate',
   saga: 'ofSaga',
   verdict: 'ofVerdict',
 } as const

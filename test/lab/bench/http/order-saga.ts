@@ -1,18 +1,14 @@
-import { DBOS } from '@dbos-inc/dbos-sdk'
 import type { Pool } from 'pg'
-import { launchDbos } from '../transfer/saga.ts'
 
-/** The README's order as a saga with two steps and a compensation. The workflow's id makes each step safe to repeat. */
-export async function startOrderSaga(
-  pool: Pool,
-  databaseUrl: string,
-  stockUrl: string,
-): Promise<(sku: string) => Promise<void>> {
-  const step = <Result>(name: string, run: () => Promise<Result>): Promise<Result> =>
-    DBOS.runStep(run, { name, retriesAllowed: true })
+/** Runs one step of a saga until it succeeds, and stores its result. */
+export type RunStep = <Result>(name: string, run: () => Promise<Result>) => Promise<Result>
 
-  async function placeOrder(sku: string): Promise<void> {
-    const id = String(DBOS.workflowID)
+/** Returns whether the item was available. The saga's id, a UUID, makes each step safe to repeat. */
+export type OrderSaga = (step: RunStep, id: string, sku: string) => Promise<boolean>
+
+/** The README's order as a saga with two steps and a compensation. */
+export function orderSaga(pool: Pool, stockUrl: string): OrderSaga {
+  return async (step, id, sku) => {
     await step('insert', async () => {
       await pool.query('insert into orders (id, sku) values ($1, $2) on conflict do nothing', [id, sku])
     })
@@ -22,14 +18,10 @@ export async function startOrderSaga(
       if (status >= 500) throw new Error(`stock responded with status ${status}.`)
       return status === 201
     })
-    if (isReserved) return
-    await step('cancel', async () => {
-      await pool.query('delete from orders where id = $1', [id])
-    })
-    throw new Error(`The item ${sku} is sold out.`)
+    if (!isReserved)
+      await step('cancel', async () => {
+        await pool.query('delete from orders where id = $1', [id])
+      })
+    return isReserved
   }
-
-  const workflow = DBOS.registerWorkflow(placeOrder, { name: 'order' })
-  await launchDbos(databaseUrl)
-  return workflow
 }

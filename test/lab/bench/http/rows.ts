@@ -7,14 +7,17 @@ import { type Environment, nodeCommand, Process } from '../../../../infra/server
 import { dbosVersion } from '../common/dbos-version.ts'
 import { UsageError } from '../common/options.ts'
 import { System } from '../transfer/system.ts'
+import { RestateCluster, restateVersion } from './restate-cluster.ts'
 import { shopStore } from './shop-store.ts'
 
 /** The systems that can place the README's order, in the order of the table. */
 export const legends = {
   floor: 'plain HTTP without a transaction',
   saga: `DBOS ${dbosVersion()}`,
+  restate: `the same saga on three replicated nodes of Restate ${restateVersion}, which receive the orders`,
   baseline: 'the SQL, messages and flushes of verdict, without any safety',
   before: 'the older checkout, like verdict',
+  'old-servers': 'the older checkout, like servers',
   verdict: 'three replicas on one NATS server',
   control: 'a second copy of verdict, which shows the noise',
   single: 'one replica',
@@ -26,7 +29,8 @@ export type Row = keyof typeof legends
 
 const allRows = Object.keys(legends) as readonly Row[]
 
-const hasServers = (row: Row): boolean => row === 'server' || row === 'servers'
+const hasServers = (row: Row): boolean => row === 'server' || row === 'servers' || row === 'old-servers'
+const isOlder = (row: string): boolean => row === 'before' || row === 'old-servers'
 
 /** The values of `--rows` and `--before`. */
 export interface RowOptions {
@@ -35,7 +39,8 @@ export interface RowOptions {
 }
 
 /**
- * Returns the rows to run. `--before` always adds its row.
+ * Returns the rows to run. `--before` adds `old-servers` if `servers` is chosen without `verdict`, and otherwise
+ * `before`.
  * @throws Error if a row is not among those offered, or the older checkout cannot be used
  */
 export function chooseRows(
@@ -46,12 +51,15 @@ export function chooseRows(
   const named = rows?.split(',').map((row) => row.trim())
   const unknown = named?.find((row) => !offered.some((each) => each === row))
   if (unknown !== undefined) throw new UsageError(`--rows has "${unknown}": expected some of ${offered.join(', ')}.`)
-  if (before === undefined && named?.includes('before')) throw new UsageError('The row before needs --before FOLDER.')
+  if (before === undefined && named?.some(isOlder))
+    throw new UsageError('The rows before and old-servers need --before FOLDER.')
   if (before !== undefined && !existsSync(join(before, shopStore.program)))
     throw new UsageError(
       `${resolve(before)} has no ${shopStore.program}: expected a checkout of the previous release or later.`,
     )
-  const chosen = offered.filter((row) => (row === 'before' ? before !== undefined : (named ?? usual).includes(row)))
+  const wanted = named ?? usual
+  const older = wanted.includes('servers') && !wanted.includes('verdict') ? 'old-servers' : 'before'
+  const chosen = offered.filter((row) => (isOlder(row) ? before !== undefined && row === older : wanted.includes(row)))
   if (!chosen.some(hasServers) || whyNoNatsServer() === undefined) return chosen
   console.error('bench: the rows server and servers are skipped, because verdict server needs nats-server')
   return chosen.filter((row) => !hasServers(row))
@@ -74,13 +82,15 @@ export async function startRow(
   // The server of NATS_URL is not used, because the rows have the same names of groups and services.
   const broker = whyNoNatsServer() === undefined ? 'nats-server' : 'own'
   const nats = hasServers(row) ? undefined : stack.use(await startBroker(broker))
+  const restate = row === 'restate' ? await RestateCluster.start(stack, folder) : undefined
   const environment = {
     ...variables,
+    ...restate?.environment,
     NODE_ENV: 'production',
     ORDERS_URL: `http://127.0.0.1:${await freePort()}`,
     STOCK_URL: `http://127.0.0.1:${await freePort()}`,
   }
-  const name = row === 'floor' || row === 'saga' || row === 'baseline' ? row : 'verdict'
+  const name = row === 'floor' || row === 'saga' || row === 'restate' || row === 'baseline' ? row : 'verdict'
   const system = await System.start(name, nats ?? 'servers', folder, {
     store: shopStore,
     environment,
@@ -89,10 +99,15 @@ export async function startRow(
       store: { ...shopStore, program: 'test/lab/bench/http/baseline/service.ts' },
       beside: await startBaselineReplicas(stack, folder, { ...variables, NATS_URL: nats?.url ?? '' }),
     }),
+    ...(restate && { beside: restate.pids }),
     ...((row === 'single' || row === 'server') && { replicas: 1 }),
-    ...(row === 'before' && before !== undefined && { checkout: resolve(before) }),
+    ...(isOlder(row) && before !== undefined && { checkout: resolve(before) }),
   })
   stack.defer(() => system.stop())
+  if (restate !== undefined) {
+    await restate.register(environment.ORDERS_URL)
+    stack.defer(async () => void (await restate.checkReplication()))
+  }
   return { system, nats }
 }
 

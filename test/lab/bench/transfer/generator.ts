@@ -23,7 +23,7 @@ type Transfer = (
 ) => Promise<boolean | number>
 
 const dayMs = 86_400_000
-const { NATS_URL = 'nats://127.0.0.1:4222', ORDERS_URL, SYSTEM } = process.env
+const { NATS_URL = 'nats://127.0.0.1:4222', ORDERS_URL, RESTATE_URL, SYSTEM } = process.env
 const { transfer, snapshot, close } = await start()
 console.log(JSON.stringify({ msg: 'serving' }))
 process.once('SIGTERM', () => {
@@ -54,12 +54,16 @@ function start(): Promise<Running> {
 /** Places orders over HTTP. It avoids `fetch`, which would take more CPU from the services. */
 async function customers(ordersUrl: string): Promise<Running> {
   const { Pool } = await import('undici')
-  const connections = new Pool(ordersUrl)
+  const connections = new Pool(RESTATE_URL ?? ordersUrl)
+  const requestFor = (sku: number) =>
+    RESTATE_URL === undefined
+      ? { path: `/orders/${sku}` }
+      : { path: '/orders/place', headers: { 'content-type': 'application/json' }, body: `"${sku}"` }
   return {
     transfer: async (sku) => {
-      const { statusCode, body } = await connections.request({ method: 'POST', path: `/orders/${sku}` })
+      const { statusCode, body } = await connections.request({ method: 'POST', ...requestFor(sku) })
       await body.dump()
-      return statusCode === 201
+      return statusCode === (RESTATE_URL === undefined ? 201 : 200)
     },
     close: () => connections.close(),
   }

@@ -93,9 +93,9 @@ export class System {
     this.#beside = beside
   }
 
-  /** @param nats a running NATS server, or `servers` to start this checkout's `verdict server` */
+  /** @param nats a running NATS server, or `servers` to start `verdict server` */
   static async start(
-    name: 'floor' | 'saga' | 'baseline' | 'verdict',
+    name: 'floor' | 'saga' | 'restate' | 'baseline' | 'verdict',
     nats: NatsAddress | 'servers',
     parent: string,
     {
@@ -112,7 +112,7 @@ export class System {
     const databases = await Promise.all(banks.map(() => store.start()))
     const coordinators =
       nats === 'servers'
-        ? await startMeasured(undefined, folder, { environment, replicas })
+        ? await startMeasured(undefined, folder, { replicas, checkout, environment })
         : await startMeasured(nats, folder, { replicas: name === 'verdict' ? replicas : 0, checkout, environment })
     const environmentOf = async (service: string, database: number): Promise<Record<string, string>> => {
       const address = await coordinators.cluster.addressFor(service)

@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url'
 import express from 'express'
 import type { Pool as MysqlPool, ResultSetHeader } from 'mysql2/promise'
 import type { Pool as PgPool } from 'pg'
+import { orderSaga } from '../http/order-saga.ts'
 import { take, takeOnce } from '../http/stock-statements.ts'
 
 /** `key` adds an idempotency key, `never` sets `waitForCommits`, and `lock` updates a row in place of the insert. */
@@ -60,8 +61,8 @@ async function serveOrders(): Promise<void> {
 async function startOrders(): Promise<(sku: string, kind: OrderKind) => Promise<unknown>> {
   if (SYSTEM === 'plain') return placeOrder
   if (SYSTEM === 'saga') {
-    const { startOrderSaga } = await import('../http/order-saga.ts')
-    const saga = await startOrderSaga(pool as PgPool, DATABASE_URL, STOCK_URL)
+    const { startDbosOrders } = await import('../http/dbos-orders.ts')
+    const saga = await startDbosOrders(orderSaga(pool as PgPool, STOCK_URL), DATABASE_URL)
     return (sku) => saga(sku)
   }
   const { startService } = await importVerdict()
