@@ -3,17 +3,22 @@
  * what a slow one does not: leaders that stand still for a part of the election time-out.
  * `npm run lab -- bench failover --help`.
  */
+import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { defaultSettings } from '@verdict/raft'
-import { Group } from '../../../processes/raft/group.ts'
+import type { Group } from '../../../processes/raft/group.ts'
 import { Load } from '../../../processes/raft/load.ts'
+import { root } from '../common/checkout.ts'
+import { parseCount } from '../common/options.ts'
 
-const usage = `npm run lab -- bench failover [--json] [--kills 100] [--stalls 40]
+const usage = `npm run lab -- bench failover [--json] [--kills 100] [--stalls 40] [--before FOLDER]
 
 Kills the leader so often, and prints how long it takes until a proposal is committed by the next, which is proposed every few
 milliseconds meanwhile; at the default time-outs of an election. Then lets leaders stand still for a quarter, a half and nine tenths of
 the shortest time-out, so often altogether, and counts the elections that follow: none was needed.
+--before first measures a checkout of an older state of this repository, with its packages installed.
 --json prints one JSON object for each of the two instead.
 `
 
@@ -22,6 +27,7 @@ const { values } = parseArgs({
     json: { type: 'boolean', default: false },
     kills: { type: 'string', default: '100' },
     stalls: { type: 'string', default: '40' },
+    before: { type: 'string' },
     help: { type: 'boolean', default: false },
   },
 })
@@ -38,10 +44,20 @@ const percentiles = [50, 90, 99, 100] as const
 
 if (values.help) process.stdout.write(usage)
 else {
-  await using group = await Group.start({ machine: 'ledger' })
+  const [kills, stalls] = [parseCount('--kills', values.kills), parseCount('--stalls', values.stalls, 0)]
+  if (values.before !== undefined) await bench(resolve(values.before), kills, stalls)
+  await bench(root, kills, stalls)
+}
+
+async function bench(checkout: string, kills: number, stalls: number): Promise<void> {
+  if (values.before !== undefined) console.log(values.json ? JSON.stringify({ checkout }) : `${checkout}:`)
+  const module: { readonly Group: typeof Group } = await import(
+    pathToFileURL(join(checkout, 'test/processes/raft/group.ts')).href
+  )
+  await using group = await module.Group.start({ machine: 'ledger' })
   const load = new Load(group.bus, 'failover')
-  printTimes(await killLeaders(group, load, Number(values.kills)))
-  printStalls(await stallLeaders(group, load, Number(values.stalls)))
+  printTimes(await killLeaders(group, load, kills))
+  if (stalls > 0) printStalls(await stallLeaders(group, load, stalls))
 }
 
 async function killLeaders(group: Group, load: Load, kills: number): Promise<readonly number[]> {
