@@ -21,6 +21,21 @@ Overloads a shop with and without Verdict. The situations are ${knownSituations.
 --instances is the number of processes of the service orders.
 --plot writes the results of load as SVG.
 --scale multiplies the durations and the sizes of jobs. Values below 1 only show that the benchmark runs.
+
+The service orders calls stock for an order, and points for a review. Bystanders write reviews and read a page.
+
+connections  Five bursts of 60 orders share one database server with 100 connections.
+pause        stock pauses for 4 s at 70% of the capacity, reviews included. Customers wait 2 s, and try up to four times.
+             The shop is normal again once 95% of the customers of every second succeed within a second.
+load         Orders arrive at multiples of the capacity, which is Verdict's rate with 64 in flight. The queue begins to
+             refuse after about 9 s, so a step lasts 24 s, of which the last 10 count.
+slow, hang   At 40 orders a second, stock takes 4 s, or its database hangs.
+sale         One item gets twice as many orders as its row can take.
+batch        A job starts 5,000 transactions with a budget of 120 s.
+retry        A job starts 1,200 transactions, and tries each up to 50 times without a delay.
+
+Except in connections, the variants with Verdict take turns in one warm shop, which is audited at the end. The code
+generator-full means that an order was not sent, because 15,000 customers were waiting already.
 `
 
 const { values, positionals } = parseArgs({

@@ -19,6 +19,7 @@ import { mediansOf } from '../common/median.ts'
 const usage = `npm run lab -- bench raft [--json] [--in-flight 1,16,64,256,1024] [--seconds 3] [--rounds 3] [--etcd-client http2]
                       [--etcd-connections 16] [--warm-up 10000] [--before FOLDER] [--profile FOLDER] [--consensus raft,paxos]
 
+A client in a separate process writes entries of 200 bytes to three replicas.
 Prints for each number of writes in flight, as medians over the rounds: committed entries a second, median and 99th percentile of the
 time until the client has the answer, CPU seconds per 1,000 entries of all servers (replicas and nats-server, or etcd's members) and
 of the client, and the ratio to etcd. Beside it a flush probe, the load average, and the CPU that other processes took meanwhile.

@@ -38,6 +38,8 @@ before        the same, with the client and the services of the installed checko
 
 --warm-up     the seconds of load for each variant of no-conflicts and tpc-c
 
+In tpc-c, each terminal has a warehouse with 10 districts, 3,000 customers and 10,000 items. A tenth of the orders and
+15% of the payments use a random warehouse, and enable_seqscan is off.
 It exits with 1 unless TPC-C's consistency conditions 1 to 4 hold at the end.
 `
 

@@ -30,6 +30,7 @@ yardstick (both PostgreSQL and NATS do the same for a transfer in every variant,
 divide. Spans and metrics go by OTLP to a sink that reads them and throws them away. The sink has a
 separate process, whose CPU has a separate column, yet comes from the same cores: the rate has to bear it.
 The variant \`no reply\` exports everything to a collector that never responds.
+The rate is too noisy to show a small cost, so compare the ratio to the servers' CPU. A run takes about 20 minutes.
 Last, in microseconds: what the calls of the OpenTelemetry API cost for one transfer with telemetry off.
 --before also measures a checkout of an older state of this repository, with its packages installed.
 --profile runs every process under the profiler, and prints for each variant which share of JavaScript's busy time went into telemetry's

@@ -17,6 +17,15 @@ verdict server. It needs Linux, a C compiler and nats-server, and takes about tw
 --cases     some of default, back-to-back, key, after-lock and no-wait, and on PostgreSQL also pg-8.20, saga and plain
 --before    runs the services with the packages of another installed checkout, instead of this one's
 --json      prints one JSON object for each case
+
+back-to-back  begins as soon as the previous order has its response, while MySQL may still be resetting that order's
+              sessions. The pools have other idle sessions. Only database round trips are counted.
+after-lock    updates a row in place of the insert. The time of the lock begins at a timestamp that the database stores
+              with the update, and ends when another session, which is not delayed, gets the row.
+no-wait       has waitForCommits: 'never'
+pg-8.20       uses a version of pg that cannot pipeline queries
+
+Other programs can only make an order slower, so each time is the minimum of three to ten samples.
 `
 
 const legend = `Each cell has the waits in sequence: database round trips / NATS messages / network / flushes.

@@ -9,6 +9,7 @@ import { type Services, startServices, type Variant } from './services.ts'
 const usage = `npm run lab -- bench waits [--rounds 14] [--seconds 0.6] [--warm-up 10] [--plain-nats]
 
 Measures a transaction that locks a row and then calls a service, by default and with waitForCommits: 'never'. Linux only.
+Both services update a row, and each has a PostgreSQL server.
 
 --rounds      the number of rounds for each row of the table
 --seconds     how long each round measures each of the two variants
