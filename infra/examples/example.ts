@@ -15,10 +15,10 @@ const timeoutMs = 150_000
 
 type Environment = Readonly<Record<string, string>>
 
-/** The description of each example, by the name of its folder. */
+/** The description of each example that can be run, by the name of its folder. */
 export function listExamples(): ReadonlyMap<string, string> {
   const manifest = (name: string): string => join(examples, name, 'package.json')
-  const names = readdirSync(examples).filter((name) => existsSync(manifest(name)))
+  const names = readdirSync(examples).filter((name) => existsSync(join(examples, name, 'main.ts')))
   return new Map(names.map((name) => [name, JSON.parse(readFileSync(manifest(name), 'utf8')).description]))
 }
 

@@ -46,6 +46,7 @@ test('`npm run example` lists the examples if the name is unknown', async () => 
     'prisma',
     'quickstart',
     'several-databases',
+    'typed-operations',
   ])
   await expect(launch('shop')).rejects.toMatchObject({ code: 2, stderr: expect.stringMatching(names.join('[^]*')) })
 })

@@ -1,6 +1,6 @@
-/** Builds and runs the code of docs/guides/nextjs.md on real Next.js, with the packed Verdict. */
+/** Builds and runs examples/nextjs on real Next.js, with the packed Verdict. */
 import { spawn } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { memoryResource } from '@verdict/testing'
@@ -14,14 +14,11 @@ import { root, startDev } from '../../processes/readme/program.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
 
-const page = readFileSync(join(root, 'docs/guides/nextjs.md'), 'utf8')
-const shown = [...page.matchAll(/^```tsx?\n\/\/ (\S+)\n([\s\S]*?)^```/gm)].map(([, file = '', code = '']) => [
-  file,
-  code,
-])
+const example = join(root, 'examples/nextjs')
+const modules = globSync('**/*.ts', { cwd: example }).map((file) => [file, readFileSync(join(example, file), 'utf8')])
 
 const files: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(shown),
+  ...Object.fromEntries(modules),
   'app/layout.tsx': `export default function Layout({ children }: { children: React.ReactNode }) {
     return <html lang="en"><body>{children}</body></html>
   }`,

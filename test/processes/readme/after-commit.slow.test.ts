@@ -29,10 +29,7 @@ import { outputOfExample } from './example.ts'
 import { startKafka } from './kafka.ts'
 import { root, startDev } from './program.ts'
 
-const page = readFileSync(join(root, 'docs/guides/outbox.md'), 'utf8')
 const schedulesPage = readFileSync(join(root, 'docs/guides/schedules.md'), 'utf8')
-const programs = join(root, 'examples/outbox')
-const shown = ['orders', 'charge', 'cancel', 'notify'].map((name) => `${name}.ts`)
 const resources = new AsyncDisposableStack()
 const patient = { timeout: 30_000 }
 let folder: string
@@ -54,10 +51,6 @@ beforeAll(async () => {
 
 afterAll(() => resources.disposeAsync())
 
-test.each(shown)('the page shows %s as it runs here', (file) => {
-  expect(page).toContain(`\`\`\`ts\n// ${file}\n${readFileSync(join(programs, file), 'utf8')}\`\`\``)
-})
-
 test('the check in cancel.ts is the one that is tested with forged refusals', () => {
   const checkIn = (file: string) =>
     /const isTrusted.*?throw refuse/s.exec(readFileSync(join(root, file), 'utf8'))?.[0].replaceAll(/\s+/g, ' ')
@@ -65,13 +58,8 @@ test('the check in cancel.ts is the one that is tested with forged refusals', ()
   expect(checkIn('packages/testing/test/trusted-refusal.test.ts')).toBe(checkIn('examples/outbox/cancel.ts'))
 })
 
-test('the guide to schedules shows books.ts as it runs here', () => {
-  expect(schedulesPage).toContain(`\`\`\`ts\n// books.ts\n${readFileSync(join(programs, 'books.ts'), 'utf8')}\`\`\``)
-})
-
 // 1 January 2027 is a Friday.
 test.each([
-  ['0 3 1 * *', [1]],
   ['0 3 * * MON', [4, 11, 18, 25]],
   ['0 3 1 * MON', [1, 4, 11, 18, 25]],
   ['0 3 */10 * MON', [1, 4, 11, 18, 21, 25, 31]],

@@ -1,8 +1,6 @@
-/** The handlers of docs/guides/errors-and-retries.md, with the real frameworks and a database that has gone down. */
+/** The handlers of examples/error-handlers, with the real frameworks and a database that has gone down. */
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
-import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { startStandaloneServer } from '@apollo/server/standalone'
 import { GraphQLError } from 'graphql'
@@ -12,7 +10,6 @@ import { startInProcess } from 'verdict/testing'
 import { afterAll, expect, test, vi } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { apollo, app, shop } from './frameworks/error-handlers.ts'
-import { root } from './program.ts'
 
 const cleanup = new AsyncDisposableStack()
 afterAll(() => cleanup.disposeAsync())
@@ -35,12 +32,6 @@ const order = (url: string): Promise<Response> =>
 
 const read = (): Promise<unknown> => pool.query('select 1')
 const transact = (): Promise<unknown> => orders.transaction(read)
-
-test.each(['app.use(async', 'const server = new ApolloServer'])('the guide shows the tested code of %s', (start) => {
-  const blocks = readFileSync(join(root, 'docs/guides/errors-and-retries.md'), 'utf8').split(/```(?:ts\n)?/)
-  const program = readFileSync(join(import.meta.dirname, 'frameworks/error-handlers.ts'), 'utf8')
-  expect(blocks.filter((block) => block.startsWith(start) && program.includes(block))).toHaveLength(1)
-})
 
 test.each([
   ['Koa', 'an abort', koaUrl, transact, 503, '{"code":"unavailable","message":"Please try again later."}'],

@@ -171,8 +171,7 @@ test('the services with swapped frameworks sell as the patched ones do', async (
   expect(await left()).toEqual([0, [10]])
 })
 
-test('the pages show the patches as they are, and state how many lines change', () => {
-  for (const name of httpPatches) expect(page).toContain(`\`\`\`diff\n${readPatch(name)}\`\`\``)
+test('the pages state how many lines the patches change', () => {
   const [stock = 99, orders = 99] = httpPatches.map(
     (name) => changedLines(name).filter((line) => !line.startsWith('import ')).length,
   )

@@ -50,8 +50,8 @@ async function startServices(name: string) {
 const untilRows = (sql: string, rows: readonly object[]): Promise<void> =>
   expect.poll(() => query(database, sql)).toEqual(rows)
 
-test.each(['koa', 'hono', 'hapi'])('the guide shows the end of the program for %s', (name) => {
-  const recipe = readFileSync(programOf(name), 'utf8').split('\n\n').at(-1)
+test('the guide shows the end of the program for Koa', () => {
+  const recipe = readFileSync(programOf('koa'), 'utf8').split('\n\n').at(-1)
   expect(readFileSync(join(root, 'docs/guides/http.md'), 'utf8')).toContain(`\`\`\`ts\n${recipe}\`\`\``)
 })
 

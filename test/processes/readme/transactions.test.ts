@@ -11,24 +11,16 @@ import {
 } from '@verdict/protocol'
 import { connect } from 'verdict'
 import { expect, test } from 'vitest'
+import type { Inventory } from '../../../examples/typed-operations/inventory.ts'
+import type { Stock } from '../../../examples/typed-operations/stock.ts'
+import { createDatabases } from '../../../infra/examples/example.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { root, startDev, startProgram } from './program.ts'
-import type { Inventory } from './transactions/inventory.ts'
-import type { Stock } from './transactions/stock.ts'
 
 const page = (name: string): string => readFileSync(join(root, 'docs', `${name}.md`), 'utf8')
-const program = (name: string): string => join(import.meta.dirname, 'transactions', `${name}.ts`)
-
-test.each([
-  ['typed-operations', 'stock'],
-  ['typed-operations', 'orders'],
-  ['typed-operations', 'inventory'],
-  ['typed-operations', 'refused'],
-])('the guide %s shows the program %s that is type-checked and run here', (guide, name) => {
-  expect(page(`guides/${guide}`)).toContain(`\`\`\`ts\n// ${name}.ts\n${readFileSync(program(name), 'utf8')}\`\`\``)
-})
+const program = (name: string): string => join(root, 'examples/typed-operations', `${name}.ts`)
 
 test('the documented limits of a transaction are those of the protocol', () => {
   const limits = page('reference/limits')
@@ -42,18 +34,14 @@ test('the documented limits of a transaction are those of the protocol', () => {
   expect(limits).toContain(`| All arguments of one \`submit\` | ${kib(maxOperationsBytes)} |`)
 })
 
-test('the programs of the guides print the documented output, and a refused order leaves no row', async () => {
+test('the programs of the example for typed operations print their results, and a refused order leaves no row', async () => {
   const data = join(root, '.tools', 'data') // the system's temporary folder may be in memory, where no vote is durable
   mkdirSync(data, { recursive: true })
   using folder = mkdtempDisposableSync(join(data, 'transactions-'))
   await using server = await startPostgres()
   await using dev = await startDev(folder.path)
-  const database = (name: string) => ({ url: server.url.replace(/postgres$/, name) })
-  for (const name of ['stock', 'orders']) await query(server, `create database ${name}`)
-  for (const [, statement = '', name = ''] of page('guides/typed-operations').matchAll(/^(.*); -- in (\w+)$/gm)) {
-    await query(database(name), statement)
-  }
-
+  const urls = await createDatabases('typed-operations', server)
+  const database = (name: string) => ({ url: urls[`${name.toUpperCase()}_DATABASE_URL`] ?? '' })
   const env = (name: string) => ({ ...dev.setting, DATABASE_URL: database(name).url })
   await using _stock = await startProgram([program('stock')], /stock is ready/, env('stock'))
   const run = async (name: string): Promise<string> => {

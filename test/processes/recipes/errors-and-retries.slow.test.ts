@@ -39,6 +39,8 @@ const orders = `${head}
   import Fastify from 'fastify'
   import Koa from 'koa'
   import { PgBoss } from 'pg-boss'
+  ${file('examples/error-handlers/fastify.ts')}
+  ${file('examples/error-handlers/koa.ts')}
 
   const operations = { confirm: async (cart) => void (await insert('mailed', cart)) }
   const verdict = await startService({ name: 'orders', database: pool, calls: { stock: STOCK_URL }, callers: [], operations })
@@ -53,7 +55,7 @@ const orders = `${head}
   const once = (cart, idempotencyKey) => verdict.join(() => placeOrder(cart), { idempotencyKey, fingerprint: cart })
 
   app.use('/fastify', await (async (app) => {
-    ${block('docs/guides/errors-and-retries.md', 'setErrorHandler')}
+    app.setErrorHandler(handleFastifyError)
     app.post('/retry', { schema: { body: { type: 'object', required: ['round'] } } }, async ({ body: cart }) => {
       ${block('docs/guides/errors-and-retries.md', "retry: 'contention'")}
       return {}
@@ -74,7 +76,7 @@ const orders = `${head}
   ${block('docs/guides/errors-and-retries.md', "app.post('/orders'")}
 
   app.use('/koa', ((app) => {
-    ${block('docs/guides/errors-and-retries.md', 'context.body = answer')}
+    app.use(handleKoaErrors)
     return app.use(async (context) => {
       const [key, userId] = [context.get('Idempotency-Key'), context.req.body.customer]
       context.body = await once(context.req.body, ${key})

@@ -1,7 +1,7 @@
 // These programs run without requests, so each fault is an outage while they work.
 import { expect, test } from 'vitest'
 import { until } from '../../../infra/servers/until.ts'
-import { block } from './harness/manual.ts'
+import { file } from './harness/manual.ts'
 import { testRecipes } from './harness/recipes.ts'
 import type { System } from './harness/system.ts'
 import { serveScripts, withPool } from './script-routes.ts'
@@ -15,7 +15,7 @@ const inventory = `${withPool}
     },
   } })
   ${serveScripts({ renderers: "return (await verdict.service('render').instances()).size" })}`
-const leader = block('docs/guides/locks.md', '// leader.ts')
+const leader = file('examples/locks/leader.ts')
 const holders = ['restock', 'standby', 'worker']
 
 const running = testRecipes(
@@ -25,8 +25,8 @@ const running = testRecipes(
       inventory: { code: inventory },
       restock: { code: leader, ready: /leading/ },
       standby: { name: 'restock', code: `console.log('listens')\n${leader}` },
-      worker: { code: block('docs/guides/locks.md', '// worker.ts'), ready: /working/ },
-      render: { code: block('docs/guides/locks.md', '// instances.ts') + serveScripts({}) },
+      worker: { code: file('examples/locks/worker.ts'), ready: /working/ },
+      render: { code: file('examples/locks/instances.ts') + serveScripts({}) },
     },
   },
   [],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { advice, block, file } from './harness/manual.ts'
+import { advice, file } from './harness/manual.ts'
 import { type Recipe, type Round, testRecipes } from './harness/recipes.ts'
 import { perRound, serveScripts, splitScript, withPool } from './script-routes.ts'
 
@@ -12,7 +12,7 @@ const inventory = `${withPool}
 
 advice('docs/guides/locks.md', 'The new holder can therefore read data without database locks')
 advice('examples/locks/README.md', 'Each job is done exactly once')
-const routing = splitScript(block('docs/guides/locks.md', '// routing.ts')).work
+const routing = splitScript(file('examples/locks/routing.ts')).work
 const scripts = `
   import { LeaseUnavailable, startService } from 'verdict'
   import { z } from 'zod'

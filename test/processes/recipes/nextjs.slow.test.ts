@@ -1,6 +1,6 @@
-// Runs the modules of the guide without Next.js. test/compatibility/dependencies/nextjs.test.ts builds them with it.
+// Runs the modules of examples/nextjs without Next.js. test/compatibility/dependencies/nextjs.test.ts builds them with it.
 import { expect, test } from 'vitest'
-import { block, file } from './harness/manual.ts'
+import { file } from './harness/manual.ts'
 import { type Recipe, testRecipes } from './harness/recipes.ts'
 import { expectTrueReplies, stockOperations, webService } from './library-programs.ts'
 
@@ -9,11 +9,11 @@ const resolved = (code: string): string =>
   code.replace('next/navigation', '../navigation').replaceAll(/'(\.\.?\/[\w./]+)'/g, "'$1.ts'")
 
 const files = {
-  'lib/verdict.ts': resolved(block('docs/guides/nextjs.md', '// lib/verdict.ts')),
-  'lib/orders.ts': resolved(block('docs/guides/nextjs.md', '// lib/orders.ts')),
-  'instrumentation.ts': resolved(block('docs/guides/nextjs.md', '// instrumentation.ts')),
-  'app/api/orders/route.ts': resolved(block('docs/guides/nextjs.md', '// app/api/orders/route.ts')),
-  'app/actions.ts': resolved(block('docs/guides/nextjs.md', '// app/actions.ts')),
+  'lib/verdict.ts': resolved(file('examples/nextjs/lib/verdict.ts')),
+  'lib/orders.ts': resolved(file('examples/nextjs/lib/orders.ts')),
+  'instrumentation.ts': resolved(file('examples/nextjs/instrumentation.ts')),
+  'app/api/orders/route.ts': resolved(file('examples/nextjs/app/api/orders/route.ts')),
+  'app/actions.ts': resolved(file('examples/nextjs/app/actions.ts')),
   'navigation.ts': 'export function redirect(location) { throw { location } }',
 }
 

@@ -1,7 +1,7 @@
 // Recipes of the outbox guide that involve several services.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { advice, block } from './harness/manual.ts'
+import { advice, block, file } from './harness/manual.ts'
 import { expectRowsAsReported, type Recipe, runRecipe, testRecipes } from './harness/recipes.ts'
 import { awaitCalls, createPool, serveHandlers } from './outbox/programs.ts'
 import { HttpReceiver } from './outbox/receivers.ts'
@@ -12,14 +12,14 @@ const declinedCents = 666
 const provider = new HttpReceiver()
 
 const cards = `${createPool}
-${block('docs/guides/outbox.md', '// charge.ts')}
+${file('examples/outbox/charge.ts')}
 process.env.CARDS_URL = process.env.PROVIDER_URL
 const restock = async (order) => void (await pool.query('insert into returns values ($1)', [order]))
 await startService({ name: 'cards', database: pool, callers: ['checkout', 'orders'], operations: { charge, restock } })
 console.log('listens')`
 
 const orders = `${createPool}
-${block('docs/guides/outbox.md', '// cancel.ts')}
+${file('examples/outbox/cancel.ts')}
 ${block('docs/guides/outbox.md', 'function expire')}
 const waiting = []
 const cancelAndRestock = (order) => verdict.join(async (tx) => {

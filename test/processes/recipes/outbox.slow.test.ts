@@ -17,7 +17,7 @@ let stream: Stream
 let kafka: KafkaServer
 
 const microservices = moduleOf('packages/nestjs', '@nestjs/microservices')
-const [service = '', transaction = ''] = block('docs/guides/outbox.md', '// orders.ts').split(/(?=await verdict\.tr)/)
+const [service = '', transaction = ''] = file('examples/outbox/orders.ts').split(/(?=await verdict\.tr)/)
 
 const operations = `operations: {
   notify, notifyOnce: notify, publish, produce,
@@ -41,7 +41,7 @@ import { lastValueFrom } from 'rxjs'
 import { ClientTCP } from ${microservices}
 import { publish } from ${moduleOf('examples/outbox', './publish.ts')}
 import { produce } from ${moduleOf('examples/outbox', './produce.ts')}
-${block('docs/guides/outbox.md', '// notify.ts')}
+${file('examples/outbox/notify.ts')}
 const client = new ClientTCP({ host: '127.0.0.1', port: Number(process.env.EVENTS_PORT) })
 const tenant = new AsyncLocalStorage()
 const sendReminder = notify

@@ -1,25 +1,15 @@
 import { expect, test } from 'vitest'
-import { block, file } from './harness/manual.ts'
+import { file } from './harness/manual.ts'
 import { testRecipes } from './harness/recipes.ts'
 import type { Reply } from './harness/system.ts'
 
-const rows = [...file('docs/guides/errors-and-retries.md').matchAll(/^\| `(\w+)` \| `(new .*)` \|$/gm)]
-const handlers = rows.map(
-  ([, name, creation]) => `${name}: ((OwnError, toOwnError) => {
-    ${block('docs/guides/errors-and-retries.md', 'function rethrow')}
-    return rethrow
-  })(${name}, (status, message) => ${creation})`,
-)
-
-const orders = `import { TRPCError } from '@trpc/server'
+const orders = `${file('examples/error-handlers/rethrow.ts')}
   import express from 'express'
-  import { GraphQLError } from 'graphql'
-  import { HTTPException } from 'hono/http-exception'
   import { Pool } from 'pg'
-  import { startService, TransactionAborted } from 'verdict'
+  import { startService } from 'verdict'
   const { DATABASE_URL, PORT, STOCK_URL } = process.env
   const verdict = await startService({ name: 'orders', database: new Pool({ connectionString: DATABASE_URL }), calls: { stock: STOCK_URL } })
-  const handlers = { ${handlers.join(', ')} }
+  const handlers = { TRPCError: rethrowForTrpc, HTTPException: rethrowForHono, GraphQLError: rethrowForYoga }
   const errors = {
     TRPCError: new TRPCError({ code: 'CONFLICT', message: 'Sold out.' }),
     HTTPException: new HTTPException(409, { message: 'Sold out.' }),

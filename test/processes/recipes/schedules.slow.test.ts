@@ -1,11 +1,11 @@
 // A schedule has no request, so these tests bring their own faults. A run becomes due through simulated downtime.
 import { expect, test } from 'vitest'
 import type { Row } from '../../../infra/servers/fixture.ts'
-import { advice, block } from './harness/manual.ts'
+import { advice, block, file } from './harness/manual.ts'
 import { testRecipes } from './harness/recipes.ts'
 import { awaitCalls, createPool, serveHandlers } from './outbox/programs.ts'
 
-const books = { name: 'books', code: `${block('docs/guides/schedules.md', '// books.ts')} console.log('listens')` }
+const books = { name: 'books', code: `${file('examples/outbox/books.ts')} console.log('listens')` }
 
 const reports = `${createPool}
 ${block('docs/guides/outbox.md', 'function expire')}

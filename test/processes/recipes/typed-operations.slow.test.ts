@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { advice, block } from './harness/manual.ts'
+import { advice, block, file } from './harness/manual.ts'
 import { type Result, type Round, testRecipes } from './harness/recipes.ts'
 import { perRound, serveScripts, splitScript, withPool } from './script-routes.ts'
 
-const schema = block('docs/guides/typed-operations.md', 'create table items')
-const order = splitScript(block('docs/guides/typed-operations.md', '// orders.ts'))
+const schema = file('examples/typed-operations/stock.sql') + file('examples/typed-operations/orders.sql')
+const order = splitScript(file('examples/typed-operations/orders.ts'))
 const local = splitScript(block('docs/guides/typed-operations.md', 'tx.local(verdict'))
 
 const orders = `${order.start} ${serveScripts({
@@ -61,8 +61,8 @@ const running = testRecipes(
       payments: { schema: 'create table charges (account text primary key, cents int)' },
     },
     services: {
-      stock: calledService(block('docs/guides/typed-operations.md', '// stock.ts')),
-      inventory: calledService(block('docs/guides/typed-operations.md', '// inventory.ts')),
+      stock: calledService(file('examples/typed-operations/stock.ts')),
+      inventory: calledService(file('examples/typed-operations/inventory.ts')),
       payments: { code: payments },
       orders: { code: orders },
       embedded: { code: embedded },

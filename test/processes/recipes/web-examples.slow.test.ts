@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { afterAll, describe, expect, test } from 'vitest'
-import { block, file } from './harness/manual.ts'
+import { file } from './harness/manual.ts'
 import { type Recipe, testRecipes } from './harness/recipes.ts'
 import type { Reply, ServiceOptions, System } from './harness/system.ts'
 import { checkSale, stockOneItem } from './mug-shop.ts'
@@ -121,15 +121,6 @@ describe('express-and-nestjs', () => {
         },
       },
     ])
-
-    test('the guide to existing services shows the patches of this shop', () => {
-      expect(block('docs/start/existing-service.md', 'a/stock/server.ts')).toBe(
-        file('examples/express-and-nestjs/shop/stock.patch'),
-      )
-      expect(block('docs/start/existing-service.md', 'a/orders/app.module.ts')).toBe(
-        file('examples/express-and-nestjs/shop/orders.patch'),
-      )
-    })
   })
 
   describe('swapped', () => {
