@@ -1,3 +1,9 @@
+// Each job is done exactly once, because the transaction marks the job as done, in a setting, together with the work.
+// You can start this program on several machines. It skips the jobs whose lock another process holds. Run it again
+// after any error, including `InDoubt`, and to pick up skipped jobs.
+//
+// Each job leaves a setting behind, and their number is limited: docs/reference/limits.md#locks-and-settings. For an
+// endless stream of jobs, use deferred calls.
 import { LeaseUnavailable, startService } from 'verdict'
 import type { Inventory } from './inventory.ts'
 

@@ -1,3 +1,9 @@
+// Runs a job once a day without a database, which a schedule would need. The transaction that does the work also writes
+// the date to a setting.
+//
+// Start it with cron on every machine, and again a few minutes later, on the same day in UTC. One run does the job, and
+// the others find that it is done. The second start covers a process that hangs inside its transaction, because the
+// other runs may give up while they wait for its locks.
 import { startService } from 'verdict'
 import type { Inventory } from './inventory.ts'
 

@@ -1,3 +1,5 @@
+// Calls a webhook. Keep `redirect: 'error'`, because `fetch` follows a 301 or 302 with a GET, which can succeed without
+// delivering anything.
 import type { DeferredCallContext } from 'verdict'
 
 export async function notify({ url, data }: { url: string; data: object }, { key, signal }: DeferredCallContext) {

@@ -1,3 +1,5 @@
+// Publishes an event to Kafka, with the call's key in the header `idempotency-key`. Kafka does not compare these keys,
+// so consumers have to ignore duplicates.
 import { ProduceAcks, Producer, stringSerializers } from '@platformatic/kafka'
 import type { DeferredCallContext } from 'verdict'
 

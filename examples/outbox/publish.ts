@@ -1,3 +1,8 @@
+// Publishes an event to NATS JetStream. The stream needs a separate NATS server (`nats-server -js`), because Verdict's
+// servers do not support JetStream. Install the same version of both packages from @nats-io.
+//
+// The call's key is the message id, but JetStream drops a duplicate only within the stream's `duplicate_window` of 2
+// minutes by default. A retry can come hours later, so consumers must also ignore an id that they have seen.
 import { jetstream } from '@nats-io/jetstream'
 import { connect, type NatsConnection } from '@nats-io/transport-node'
 import type { DeferredCallContext } from 'verdict'

@@ -1,5 +1,5 @@
 import { natsVariables, placeVariables } from '@verdict/runtime'
-import { configurationFile, readConfiguration, settings } from '../../packages/server/src/replica/configuration.ts'
+import { readConfiguration, settings } from '../../packages/server/src/replica/configuration.ts'
 import type { Context } from './context.ts'
 import { cell, code, table } from './markdown.ts'
 
@@ -11,30 +11,22 @@ const options = new Map<string, string>([
 
 const required = { replica: 'n1', groupFile: 'manifest.json', dataFolder: 'n1' }
 
-/** The settings of programs and replicas (`shared`), or those of a replica alone. */
-export function writeSettings([kind]: readonly string[], { page }: Context): string {
-  const isShared = kind === 'shared'
+/** The settings that every process reads. `--help` shows their flags, and the further settings of a replica. */
+export function writeSettings(_words: readonly string[], { page }: Context): string {
   const defaults = new Map<string, string | number | undefined>(
     Object.entries({ ...readConfiguration({}, required), group: 'main' }),
   )
-  const all = [...Object.entries(settings), ['', configurationFile] as const]
-  const rows = all
-    .filter(([, { variable }]) => options.has(variable) === isShared)
-    .map(([key, { variable, flag = '', what }]) => {
-      const value = key in required ? 'required' : codeOrNone(defaults.get(key))
-      const program = isShared ? [options.get(variable) ?? ''] : []
-      return [code(variable), ...program, codeOrNone(flag.split(' ')[0]), codeOrNone(key), value, cell(what, page)]
-    })
-  const program = isShared ? ['`startService`'] : []
-  return table(['variable', ...program, 'command line', "replica's file", 'default', ''], rows)
+  const rows = Object.entries(settings).flatMap(([key, { variable, what }]) => {
+    const option = options.get(variable)
+    const value = defaults.get(key)
+    const meaning = value ? `${cell(what, page)} (default: ${code(String(value))})` : cell(what, page)
+    return option === undefined ? [] : [[code(variable), option, meaning]]
+  })
+  return table(['variable', '`startService`', ''], rows)
 }
 
 function optionFor(name: string): string {
   if (name === 'servers') return code(name)
   const isTls = ['ca', 'cert', 'key'].includes(name)
   return isTls ? `${code(`tls.${name}File`)}, ${code(`tls.${name}`)}` : code(`credentials.${name}`)
-}
-
-function codeOrNone(value: string | number | undefined): string {
-  return value === undefined || value === '' ? '' : code(String(value))
 }

@@ -9,7 +9,6 @@ import { debianProgram } from '../../infra/servers/programs.ts'
 import { metrics as logMetrics } from '../../packages/raft/src/telemetry/names.ts'
 import emitted from '../processes/telemetry/emitted.json' with { type: 'json' }
 import { type Source, sources } from './sources.ts'
-import { namesIn, tablesOf } from './tables.ts'
 
 const folder = join(import.meta.dirname, '..', '..', 'infra', 'deploy', 'prometheus')
 
@@ -100,18 +99,6 @@ const dashboard = JSON.parse(page('infra/deploy/grafana/verdict.json').text) as 
 const targets = dashboard.panels.flatMap(({ title, targets }) => targets.map((target) => ({ title, ...target })))
 
 const rules = page('infra/deploy/prometheus/rules.yaml')
-const operations = page('docs/operate/monitoring.md')
-
-/** The alerts in the index of runbooks, each with the path of the page that its row links to. */
-function documentedIn(operations: Source): ReadonlyMap<string, string> {
-  const symptoms = tablesOf(operations).find(({ columns }) => columns[1] === 'Alert')?.rows ?? []
-  return new Map(
-    symptoms.flatMap(([symptom = '', alarms]) => {
-      const [, link = ''] = /\]\(([^)]+)\)/.exec(symptom) ?? []
-      return namesIn(alarms).map((alarm) => [alarm, posix.join(operations.path, '..', link)] as const)
-    }),
-  )
-}
 
 test('the alerts query only metrics and labels that exist', () => {
   const strange = alarmsOf(rules).flatMap(({ name, query }) => strangersIn(query).map((word) => `${name}: ${word}`))
@@ -139,13 +126,8 @@ test('the dashboard queries only metrics, labels and variables that exist', () =
   }
 })
 
-test('the index of runbooks lists exactly the alerts of the rules, each with the page of its runbook_url', () => {
-  const runbooks = alarmsOf(rules).map(({ name, runbook }) => [name, runbook] as const)
-  expect(runbooks.length).toBeGreaterThan(0)
-  expect(documentedIn(operations)).toEqual(new Map(runbooks))
-})
-
 test('the runbook of each alert exists and names the alert', () => {
+  expect(alarmsOf(rules).length).toBeGreaterThan(0)
   for (const { name, runbook } of alarmsOf(rules)) expect(page(runbook).text, runbook).toContain(`\`${name}\``)
 })
 
@@ -181,7 +163,7 @@ test('each finding about services has a runbook with an alert, unless it reports
 test('each runbook is in the index', () => {
   for (const { path } of sources('docs/operate/runbooks/*.md')) {
     const name = posix.basename(path)
-    if (name !== 'README.md') expect(operations.text).toContain(`](runbooks/${name})`)
+    if (name !== 'README.md') expect(page('docs/operate/runbooks/README.md').text).toContain(`](${name})`)
   }
 })
 

@@ -34,8 +34,3 @@ function cellsOf(line: string): string[] {
     .slice(1, -1)
     .map((cell) => cell.trim())
 }
-
-/** What a cell has as code: of a call, `put(key, value)`, its name. */
-export function namesIn(cell = ''): readonly string[] {
-  return [...cell.matchAll(/`([^`(]+)[^`]*`/g)].map(([, name = '']) => name)
-}

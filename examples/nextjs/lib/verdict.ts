@@ -10,9 +10,8 @@ type Client = Verdict<Services>
 
 const shared = globalThis as { pool?: Pool; verdict?: Promise<Client> }
 
-shared.pool ??= new Pool({ connectionString: process.env.DATABASE_URL }).on('error', (error) =>
-  console.error(error.message),
-) // for a database restart
+// Without a listener for errors, a database restart ends the process.
+shared.pool ??= new Pool({ connectionString: process.env.DATABASE_URL }).on('error', (e) => console.error(e.message))
 export const pool = shared.pool
 
 function start(): Promise<Client> {

@@ -235,10 +235,10 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
     ['stock', 'reads everything', 'subscribe', '>'],
   ] as const
 
-  test('is tested for every refusal that the page on permissions lists', () => {
-    const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/security.md'), 'utf8')
-    const table = tablesOf({ text: page }).find(({ columns }) => columns[2] === 'NATS refuses when it')
-    expect(table?.rows.flatMap(([, , acts = '']) => acts.split('; '))).toEqual(refused.map(([, what]) => what))
+  test('is tested for every refusal that the wire format lists', () => {
+    const page = readFileSync(join(import.meta.dirname, '../../../docs/internals/wire.md'), 'utf8')
+    const table = tablesOf({ text: page }).find(({ columns }) => columns[1] === 'NATS refuses when it')
+    expect(table?.rows.flatMap(([, acts = '']) => acts.split('; '))).toEqual(refused.map(([, what]) => what))
   })
 
   test.each(refused)('refuses %s when it %s', async (user, _, act, subject) => {

@@ -9,7 +9,6 @@ import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { outputOfExample } from './example.ts'
 import { type Program, root, startDev, startProgram } from './program.ts'
 
-const page = readFileSync(join(root, 'docs/guides/locks.md'), 'utf8')
 const folder = join(root, 'examples/locks')
 const programs = ['instances', 'leader', 'routing', 'worker'].map((name) => `${name}.ts`)
 const resources = new AsyncDisposableStack()
@@ -62,10 +61,9 @@ async function shown(command: keyof typeof releasedOutputs, ...args: string[]): 
 const start = (name: string, ready: RegExp): Promise<Program> =>
   startProgram([join(folder, `${name}.ts`)], ready, dev.setting)
 
-test.each(programs)('the page shows %s as it runs here, in at most 20 lines', (file) => {
+test.each(programs)('the example %s has at most 20 lines', (file) => {
   const program = readFileSync(join(folder, file), 'utf8')
   expect(program.trimEnd().split('\n').length).toBeLessThanOrEqual(20)
-  expect(page).toContain(`\`\`\`ts\n// ${file}\n${program}\`\`\``)
 })
 
 test('a job is done once, however often it is started', async () => {

@@ -11,7 +11,7 @@ const inventory = `${withPool}
   console.log('listens')`
 
 advice('docs/guides/locks.md', 'The new holder can therefore read data without database locks')
-advice('examples/locks/README.md', 'Each job is done exactly once')
+advice('examples/locks/jobs.ts', 'Each job is done exactly once')
 const routing = splitScript(file('examples/locks/routing.ts')).work
 const scripts = `
   import { LeaseUnavailable, startService } from 'verdict'

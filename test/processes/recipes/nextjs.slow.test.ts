@@ -1,4 +1,4 @@
-// Runs the modules of examples/nextjs without Next.js. test/compatibility/dependencies/nextjs.test.ts builds them with it.
+// Runs examples/nextjs without Next.js. test/compatibility/dependencies/nextjs.test.ts builds it with the framework.
 import { expect, test } from 'vitest'
 import { file } from './harness/manual.ts'
 import { type Recipe, testRecipes } from './harness/recipes.ts'

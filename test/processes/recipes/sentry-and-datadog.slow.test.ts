@@ -15,7 +15,9 @@ import { concurrentOrders, ordersProgram, stockProgram } from './vendor-programs
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 600_000 }) // it packs and installs
 
 const sentrySetup = block('docs/guides/sentry-and-datadog.md', 'Sentry.init')
-const sentryHook = block('docs/guides/sentry-and-datadog.md', 'withIsolationScope')
+const sentryHook = `${file('examples/error-handlers/sentry.js')}
+  import { startService } from 'verdict'
+  await startService({ name: 'stock', database: pool, callers: ['orders'], operations, around })`
 const datadogSetup = block('docs/guides/sentry-and-datadog.md', 'tracer.init')
 
 const patience = { timeout: 30_000 }

@@ -165,7 +165,13 @@ export function defineServerCommand(command: Command): void {
     .addOption(new Option('--founding-wait <seconds>').argParser(seconds).default(listenSeconds).hideHelp())
     .addHelpText(
       'after',
-      `\nThe secret is read from ${secretVariable}. A server uses the port of its address (default: 4222) and the next one.\n\nExample:\n  verdict server --peers a,b,c --data /data`,
+      `
+The secret is read from ${secretVariable}. A server uses the port of its address (default: 4222) and the next one.
+Write an IPv6 address in brackets, as in a=[fd00::1], and add --listen ::. To try three servers on one machine, give
+each its own --name, --data and --http-port, and the peers a=127.0.0.1:5222,b=127.0.0.1:5224,c=127.0.0.1:5226.
+
+Example:
+  verdict server --peers a,b,c --data /data`,
     )
   for (const key of shared)
     command.option(settings[key].flag ?? '', `${settings[key].what} (env: ${settings[key].variable})`)
