@@ -20,8 +20,6 @@ import { getVerdictToken, type UseTransactionOptions, VerdictModule } from '../s
 
 export const idempotency: NonNullable<UseTransactionOptions['idempotency']> = { scope: (request) => request.user?.id }
 
-const adapters = { Express: () => new ExpressAdapter(), Fastify: () => new FastifyAdapter() }
-
 export interface Sending {
   readonly key?: string
   readonly body?: unknown
@@ -71,7 +69,7 @@ export class Shop {
     return this.#app
   }
 
-  async start(metadata: ModuleMetadata, platform: keyof typeof adapters = 'Express'): Promise<void> {
+  async start(metadata: ModuleMetadata, platform: 'Express' | 'Fastify' = 'Express'): Promise<void> {
     this.#stack.use(vi.spyOn(Logger.prototype, 'error').mockImplementation((error) => this.errors.push(String(error))))
     this.#stack.use(await startInProcess({ participants: { wallet: this.#wallet } }))
     const verdict = VerdictModule.forRoot({
@@ -82,7 +80,8 @@ export class Shop {
     })
     class App {}
     Module({ ...metadata, imports: [verdict, ...(metadata.imports ?? [])] })(App)
-    const app = await NestFactory.create(App, adapters[platform](), { logger: false, abortOnError: false })
+    const adapter = platform === 'Express' ? new ExpressAdapter() : new FastifyAdapter()
+    const app = await NestFactory.create(App, adapter, { logger: false, abortOnError: false })
     this.#app = this.#stack.adopt(app, () => app.close())
     await app.useGlobalGuards(authentication).listen(0, '127.0.0.1')
   }
