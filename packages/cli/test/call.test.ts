@@ -131,7 +131,7 @@ test('an operator shows a call, starts its compensation, and discards another ca
     'already failed or been stopped',
   )
   const stopped = await run('call', 'show', 'orders', key)
-  expect(stopped.out).toContain('publish, failed at orders\ntries: 0\nlast reason: alice (cli): never sent\n')
+  expect(stopped.out).toContain('publish, stopped at orders\ntries: 0\noperator: alice (cli): never sent\n')
   const unsaid = await run('call', 'undo', 'orders', key, ...because)
   expect([unsaid.out, unsaid.err]).toEqual([
     stopped.out,

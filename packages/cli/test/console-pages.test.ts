@@ -82,7 +82,7 @@ test('the page of a service shows its findings, instances and errors, and counts
   expect(words).toContain('20 of the last 40 branches have failed in payments')
   expect(words).toContain('gateway-down 0.4.0 gateway-down 3 1')
   expect(words).toContain(
-    'Due 12 Overdue for 2 min Failed 0 Being retried 1 or more Failing gateway-down has failed 2 times',
+    'Due 12 Overdue for 2 min Failed or stopped 0 Being retried 1 or more Failing gateway-down has failed 2 times',
   )
   expect(words).toMatch(/Recent errors .* 10 2 s ago/)
   expect(wordsOf(writeService(busy, 'coupons'))).not.toContain('Findings')
@@ -134,7 +134,9 @@ test('a finding links to its runbook', () => {
 
 test('the list of outboxes counts the calls that are being retried, and not once for each instance', () => {
   const instances = busy.instances.map((each, at) => ({ ...each, calls: { failed: 2, dueForMs: 0, retried: 3 - at } }))
-  expect(wordsOf(writeOutboxes({ ...busy, instances }))).toContain('Being retried Failed payments 3 or more 2')
+  expect(wordsOf(writeOutboxes({ ...busy, instances }))).toContain(
+    'Being retried Failed or stopped payments 3 or more 2',
+  )
 })
 
 test('a finding about deferred calls links to its call, or else to the failed ones', () => {

@@ -1,6 +1,14 @@
 import { once } from 'node:events'
 import { type IncomingMessage, request as startRequest } from 'node:http'
-import { encodePayload, type Found, participantName, type Revision, type StatusReport } from '@verdict/protocol'
+import {
+  encodePayload,
+  type Found,
+  ownerOf,
+  participantName,
+  type Revision,
+  type StatusReport,
+} from '@verdict/protocol'
+import { type ActivitySummary, maxListedParticipants } from '@verdict/protocol/internal'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Tickets } from '../src/console/actions.ts'
 import { viewCalls } from '../src/console/calls-page.ts'
@@ -167,7 +175,7 @@ test('a transaction has a picture, if the leader has notes of it', async () => {
   const { request } = await browse({ leader: 'n1', found: recorded, notes })
   const { text } = await request(page)
   expect(text).toMatch(/<svg class="picture"[\s\S]*commit<[\s\S]*vote: refused: &#60;b&#62;/)
-  expect(text).toMatch(/As a table[\s\S]*<td>4\.0<\/td><td>stock<\/td><td>n1<\/td><td>vote: refused: &#60;b&#62;<\/td>/)
+  expect(text).toMatch(/As a table[\s\S]*>4\.0<\/td>.*?>stock<\/td>.*?>n1<\/td>.*?>vote: refused: &#60;b&#62;<\/td>/)
   expect(text).not.toContain('style=') // the browser would refuse it
   expect((await request('/console.css')).text).toContain('.picture .locks')
 })
@@ -333,6 +341,79 @@ test('the page and `txn show` name the service and the code of a refusal that on
   expect((await request('/search?q=order')).text).toContain('aborted (reported by the client): stock, sold-out')
 })
 
+const thrown = { id: once1, code: 'client-aborted' }
+const listed = {
+  ...thrown,
+  outcome: 'aborted',
+  atMs: 1,
+  participants: [participantName('stock')],
+  hint: 'threw',
+} as const
+const example = { ...thrown, owner: ownerOf(once1), ageMs: 1, detail: 'RangeError' }
+
+function withActivity(more: Partial<ActivitySummary>): Observation {
+  return { ...situations.well, activity: { ...busySituation().activity, ...more } }
+}
+
+test('facts that the list of recent transactions has lost are shown as unknown', async () => {
+  const options = { leader: 'n1', found: { kind: 'none', id: once1 } } as const
+  const read = async (activity: Partial<ActivitySummary>, path = `/transaction?name=${once1}`): Promise<string> =>
+    (await (await browse(options, true, withActivity(activity))).request(path)).text
+  expect(await read({ transactions: [listed], examples: [example] })).toMatch(/callback in \S+ threw.*, stock<\/dd>/s)
+  expect(await read({ examples: [example] })).toMatch(
+    /exact cause is unknown.*\(others unknown\)<\/dd>.*Time<\/dt><dd>Unknown/s,
+  )
+  expect(await read({ examples: [example] }, '/transaction')).toMatch(/"Time">Unknown.*"Other services">Unknown/s)
+  const participants = Array.from({ length: maxListedParticipants }, (_, n) => participantName(`s${n}`))
+  expect(await read({ transactions: [{ ...listed, participants }] })).toContain('s7 (others unknown)')
+})
+
+test('`txn show` says what is unknown of an abort that only the search has', async () => {
+  const matches = [{ ...thrown, outcome: 'aborted', recorded: false, atMs: 1 }] as const
+  const found = { kind: 'none', id: once1 } as const
+  const group = new FakeGroup({ leader: 'n1', found, search: () => ({ type: 'searched', matches }) })
+  expect((await group.run('txn', 'show', once1)).err).toMatch(/exact cause is unknown.*\(others unknown\)/s)
+})
+
+test('a record that was made without the list of the client says that services may be missing', async () => {
+  const found = { ...recorded, actor: { kind: 'holder', participant: orders } } as const
+  const { request, group } = await browse({ leader: 'n1', found })
+  const missing = 'It is unknown whether other services took part.'
+  expect((await request(page)).text).toMatch(new RegExp(`${missing}.*The timeline is unknown`, 's'))
+  expect((await group.run('txn', 'show', recorded.id)).out).toContain(missing)
+})
+
+test('a short id is found as it is shown, and the field for an id also searches for a label', async () => {
+  const texts: string[] = []
+  const search: FakeGroupOptions['search'] = ({ text }) => {
+    texts.push(text)
+    return { type: 'searched', matches: [] }
+  }
+  const options = { leader: 'n1', found: { kind: 'none', id: once1 }, search } as const
+  const { request } = await browse(options, true, withActivity({ transactions: [listed] }))
+  for (const path of ['/search?q=…abcdefgh', '/search?q=...abcdefgh', '/transaction?name=order 7'])
+    expect((await request(path)).text).toContain('<h1>Search</h1>')
+  expect(texts).toEqual(['abcdefgh', 'abcdefgh', 'order 7'])
+  for (const path of ['/search?q=', '/transaction?name='])
+    expect((await request(`${path}…${once1.slice(-8)}`)).url).toContain(`transaction?name=${once1}`)
+})
+
+test('every page has the state of the group, with the names that the operator gave to the servers', async () => {
+  const renamed = ({ replicas, ...rest }: Observation): Observation => ({
+    ...rest,
+    replicas: replicas.map((each) => (each.report ? each : { ...each, replica: `${each.replica}-64q4bfg` })),
+  })
+  const { calls } = situations['a failed call']
+  const oneDown = await browse({}, true, { ...renamed(situations['one replica down']), calls })
+  const twoDown = await browse({}, true, renamed(situations['no majority']))
+  const lineOf = ({ text }: { readonly text: string }) => /<a id="state" href="\.\/".*?<\/a>/.exec(text)?.[0]
+  for (const path of ['/', '/service', '/transaction', '/calls', '/locks', '/settings', '/search', '/schedules']) {
+    expect(lineOf(await oneDown.request(path)), path).toContain('If one more replica fails, the group stops.')
+    expect(lineOf(await twoDown.request(path)), path).toMatch(/cannot commit.*Start n\d or n\d\./)
+  }
+  expect((await oneDown.request('/')).text).toContain('Start n3.')
+})
+
 test('an unfinished transaction names the services that have not applied it, and offers to repair only those', async () => {
   const waiting = inDoubt.map((each) => ({ ...each, id: recorded.id, waitingFor: [orders] }))
   const { request } = await browse(
@@ -355,7 +436,7 @@ test('the settings page shows the values in pages, and never calls unknown setti
   expect(group.requestCounts.get('view')).toBe(51)
   const [, next = ''] = /href="([^"]*)">Next page/.exec(first) ?? []
   const second = (await request(next)).text
-  expect([...`${first}${second}`.matchAll(/<td>(limit-\d+)/g)].map(([, name]) => name)).toEqual(names)
+  expect([...`${first}${second}`.matchAll(/<td[^>]*>(limit-\d+)/g)].map(([, name]) => name)).toEqual(names)
   expect(second).not.toContain('Next page')
   expect((await (await browse({})).request('/settings')).text).toContain('The settings are unknown.')
 })

@@ -104,9 +104,7 @@ test('verdict dev is enough for a transaction between two services, and Ctrl-C s
   const read = async (path: string): Promise<string> => (await fetch(urlOf(path), { headers: { cookie } })).text()
   await client.transaction((tx) => tx.after<typeof alice>('alice').close())
   await expect.poll(() => read('/checks'), { timeout: 30_000 }).toMatch(/Action needed.*alice.* failed/)
-  await expect
-    .poll(() => read('/'), { timeout: 30_000 })
-    .toContain('A deferred call from alice has failed permanently.')
+  await expect.poll(() => read('/'), { timeout: 30_000 }).toContain('A deferred call from alice has failed permanently')
   expect(await read('/store')).toMatch(/>alice<.*>bob</s)
   const [, picture = ''] =
     new RegExp(`<a href="([^"]*${receipt.id})"(?:(?!</tr>).)*Committed`).exec(await read('/transaction')) ?? []

@@ -126,7 +126,7 @@ test.each(singleFaults)('the fault %s is the only finding, and both services sta
   expect(JSON.stringify(diagnose(observed))).not.toMatch(/group add|permanently|Start /)
 })
 
-const down = (server: string): string => `wait: ${idOf(server)} does not answer. The group works without it.`
+const down = (server: string): string => `wait: ${server} does not answer. The group works without it.`
 const stranded = ['a-c', 'orders-b', 'orders-c']
 const mayFail = `act: The servers a and c cannot reach each other. Transactions may fail because of this, as the other findings show. If b ${stops}`
 const hidden =
@@ -182,7 +182,7 @@ test.each<[string, Day, readonly string[]]>([
   [
     'a dead server is named beside a broken link that stops the group',
     { faults: ['a-c'], dead: 'b', leader: '' },
-    [`act: The servers a and c cannot reach each other. ${noMajority}`, `wait: ${idOf('b')} does not answer.`],
+    [`act: The servers a and c cannot reach each other. ${noMajority}`, 'wait: b does not answer.'],
   ],
   [
     'five servers survive one more failure after a broken link',
@@ -213,7 +213,7 @@ test.each<[string, Day, readonly string[]]>([
   [
     'servers without a report still show a replica that the leader does not hear',
     { faults: ['a-c'], old: ['a', 'b', 'c', 'orders', 'payments'] },
-    [`act: ${idOf('c')} receives no messages from a, although that replica is running. The group works without it.`],
+    ['act: c receives no messages from a, although that replica is running. The group works without it.'],
   ],
   [
     'servers without a report still show a dead server',
@@ -298,7 +298,7 @@ test.each<[Day, number, number]>([
 })
 
 describe('a stalled disk', () => {
-  const line = (server: string): string => `act: The disk of ${idOf(server)} has not finished a write for 20 s.`
+  const line = (server: string): string => `act: The disk of ${server} has not finished a write for 20 s.`
 
   test.each(['a', 'c'])('of %s is named instead of its links, and counts as a failure', (stalled) => {
     const observed = observe({ stalled, silentMs: 20_500 })

@@ -9,7 +9,7 @@ import { mysql } from '@verdict/mysql'
 import { defineParticipant, type Resource, refuse } from '@verdict/participant'
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { systemClock, systemRandom } from '@verdict/runtime'
-import { startInProcess } from '@verdict/testing'
+import { memoryResource, startInProcess } from '@verdict/testing'
 import { expect, test } from 'vitest'
 import { mariaDbPrograms, mysqlPrograms } from '../../../infra/servers/mysql.ts'
 import { startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
@@ -61,7 +61,7 @@ async function handleCalls<Session extends object>(
   expect(await keysOn('calls?name=cards&operation=charge')).toEqual([failed, delayed])
   const first = await read('calls?name=cards')
   expect(first).toContain('Showing 50 of 57 calls.')
-  expect(first).toMatch(new RegExp(`<td>\\d{4}-\\d\\d-\\d\\d [\\d:]{8}</td>.*?href="transaction\\?name=${receipt.id}"`))
+  expect(first).toMatch(new RegExp(`>\\d{4}-\\d\\d-\\d\\d [\\d:]{8}</td>.*?href="transaction\\?name=${receipt.id}"`))
   const next = /href="([^"]*)">Next page/.exec(first)?.[1]?.replaceAll('&#38;', '&') ?? ''
   expect(new Set([...(await keysOn('calls?name=cards')), ...(await keysOn(next))]).size).toBe(57)
 
@@ -79,9 +79,86 @@ async function handleCalls<Session extends object>(
   const waiting = formsOf(await read(ofDelayed))
   expect(Object.keys(waiting)).toEqual(['stop'])
   const stopped = formsOf(await post(ofDelayed, { ...waiting['stop'], ...signed }))
-  expect(await post(ofDelayed, { ...stopped['undo'], ...signed })).toMatch(/Done\..*has no such call/s)
+  expect(await read('calls?name=cards&state=failed')).toContain('Stopped<small>alice (cli): checked')
+  expect(await post(ofDelayed, { ...stopped['undo'], ...signed })).toMatch(/Done\..*no longer stored/s)
   await expect.poll(() => ran).toEqual(['visa', 'visa', 'sorry amex'])
 }
+
+/** Starts a service with one call that fails until the test repairs the mail server, and a console for it. */
+async function failToMail(end: AsyncDisposableStack, attempts: number) {
+  const server = { isDown: true, sent: 0 }
+  const operations = {
+    send(): void {
+      if (server.isDown) throw new Error('SMTP 451')
+      server.sent += 1
+    },
+  }
+  const outbox = { send: { attempts } }
+  const mailer = defineParticipant({
+    name: 'mailer',
+    resource: memoryResource(),
+    operations,
+    outbox,
+    callers: ['test'],
+  })
+  const { client, world } = end.use(await startInProcess({ participants: { mailer } }))
+  const { receipt } = await client.transaction((tx) => void tx.after('mailer').send())
+  const browser = await openThroughTunnel(end, new GroupClient(world, namespace(), ownerName('cli')))
+  const path = `calls?name=mailer&key=${receipt.id}.1`
+  await expect.poll(() => browser.read(path)).toContain('SMTP 451')
+  /** Loads the page of the call, and fills in one of its forms. */
+  const fill = async (order: string, by: string) => ({
+    ...formsOf(await browser.read(path))[order],
+    by,
+    because: 'checked',
+  })
+  return { ...browser, server, path, fill, id: receipt.id }
+}
+
+test('a stopped call shows its error beside the note, and the overview says that it was stopped', async () => {
+  await using end = new AsyncDisposableStack()
+  const { read, post, path, fill } = await failToMail(end, 25)
+  await expect.poll(async () => post(path, await fill('stop', 'alice'))).toContain('Stopped after')
+  expect(await read(path)).toMatch(/Last error<\/dt><dd>[^<]*SMTP 451.*s note<\/dt><dd>alice \(cli\): checked</s)
+  await expect.poll(() => read('/')).toContain('A deferred call from mailer was stopped by an operator: send.')
+  expect(await read('/')).not.toMatch(/(Find|Fix) the cause/)
+})
+
+test('a form that is sent after its call has changed does nothing, and says why', async () => {
+  await using end = new AsyncDisposableStack()
+  const { read, post, path, fill } = await failToMail(end, 1)
+  const [first, second, retry] = [await fill('discard', 'alice'), await fill('discard', 'bob'), await fill('try', '')]
+  expect(await post(path, first)).toContain('Done.')
+  expect(await post(path, second)).toMatch(/Not done\.[^<]*already been discarded/)
+  expect(await post(path, retry)).toMatch(/Not done\.[^<]*no waiting or failed call/)
+  expect(await read(path)).toMatch(/Discarded after 1 attempt.*SMTP 451.*alice \(cli\): checked/s)
+})
+
+test('a call that succeeds after a retry is no longer stored, and an older form does not change that', async () => {
+  await using end = new AsyncDisposableStack()
+  const { read, post, path, fill, server } = await failToMail(end, 1)
+  const discard = await fill('discard', 'bob')
+  expect(await read(path)).toContain('the count of attempts begins anew')
+  server.isDown = false
+  await post(path, await fill('try', ''))
+  await expect.poll(() => read(path)).toContain('<p>The call is no longer stored in mailer')
+  expect(await post(path, discard)).toMatch(/Not done\.[^<]*no longer stored/)
+  expect(server.sent).toBe(1)
+})
+
+test('behind a forwarded port, redirects and live updates stay on that port', async () => {
+  await using end = new AsyncDisposableStack()
+  const { request, origin, id } = await failToMail(end, 1)
+  const found = await request(`search?q=${id}`)
+  expect([found.status, found.redirected, new URL(found.url).origin]).toEqual([200, true, origin])
+  expect(await found.text()).not.toContain('127.0.0.1')
+  let live = ''
+  for await (const chunk of (await request('live?path=/locks')).body ?? []) {
+    live += Buffer.from(chunk).toString()
+    if (live.includes('id="state"')) break
+  }
+  expect(live).toContain('No lock is held')
+})
 
 /** Starts a console, and logs in through another port and host name, as with `ssh -L`. */
 async function openThroughTunnel(end: AsyncDisposableStack, client: GroupClient) {
@@ -104,15 +181,19 @@ async function openThroughTunnel(end: AsyncDisposableStack, client: GroupClient)
   await once(tunnel.listen(0, '127.0.0.1'), 'listening')
   link.host = `localhost:${(tunnel.address() as AddressInfo).port}`
   const { cookie, urlOf } = await logIn(link.href)
-  const request = async (path: string, init?: RequestInit): Promise<string> => {
-    const response = await fetch(urlOf(path), { ...init, headers: { cookie, origin: link.origin } })
+  const request = (path: string, init?: RequestInit): Promise<Response> =>
+    fetch(urlOf(path), { ...init, headers: { cookie, origin: link.origin } })
+  const load = async (path: string, init?: RequestInit): Promise<string> => {
+    const response = await request(path, init)
     expect([response.status, new URL(response.url).origin]).toEqual([200, link.origin])
     expect(response.redirected).toBe(init !== undefined)
     return await response.text()
   }
   return {
-    read: (path: string) => request(path),
+    origin: link.origin,
+    request,
+    read: (path: string) => load(path),
     post: (path: string, form?: Readonly<Record<string, string>>) =>
-      request(path, { method: 'POST', body: new URLSearchParams(form) }),
+      load(path, { method: 'POST', body: new URLSearchParams(form) }),
   }
 }

@@ -15,7 +15,7 @@ import { diagnose } from '../../../packages/cli/src/findings/diagnose.ts'
 import type { Observation } from '../../../packages/cli/src/findings/observation.ts'
 import { busySituation, heldLock } from '../../../packages/cli/test/busy-situation.ts'
 import { FakeGroup } from '../../../packages/cli/test/fake-group.ts'
-import { recorded } from '../../../packages/cli/test/samples.ts'
+import { id, recorded } from '../../../packages/cli/test/samples.ts'
 import { runningServices, situations } from '../../../packages/cli/test/situations.ts'
 import { MemoryBus } from '../../../packages/testing/src/memory-bus.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
@@ -185,6 +185,73 @@ test('the pages of a service and of the locks stay up to date, and keep what is 
   expect(await page.title()).toBe('Locks – Verdict')
 })
 
+/** A group whose recent transactions are these orders. */
+function withOrders(...numbers: readonly number[]): Observation {
+  const busy = busySituation()
+  const transactions = numbers.map(
+    (n) => ({ id: id(n), outcome: 'committed', atMs: n, about: `order ${n}`, participants: [] }) as const,
+  )
+  return { ...busy, activity: { ...busy.activity, transactions } }
+}
+
+async function openOrders(): Promise<Page> {
+  group.now = withOrders(1, 2)
+  const page = await open(await serve(group, async () => ({ code: 3, out: '', err: 'Nothing is recorded.' })))
+  await page.getByRole('link', { name: 'Transactions', exact: true }).click()
+  return page
+}
+
+test.for([
+  { what: 'newer rows arrive', next: [1, 2, 3, 4] },
+  { what: 'it leaves the list', next: [3, 4] },
+])('the focus stays with its row when $what', async ({ next }) => {
+  const page = await openOrders()
+  await page.getByRole('link', { name: 'order 2' }).focus()
+  group.now = withOrders(...next)
+  await page.getByRole('link', { name: 'order 4' }).waitFor()
+  expect(await page.locator('.transactions bdi').allTextContents()).toEqual(
+    ['order 4', 'order 3', 'order 2', 'order 1'].slice(0, Math.max(3, next.length)),
+  )
+  await page.keyboard.press('Enter')
+  await page.waitForURL(`**/transaction?name=${id(2)}`)
+})
+
+test('the row under the mouse stays there, and the list catches up when the mouse leaves', async () => {
+  const page = await openOrders()
+  await page.getByRole('link', { name: 'order 2' }).hover()
+  group.now = withOrders(1, 2, 3, 4)
+  await page.getByText('Updates wait').waitFor()
+  expect(await page.locator('a:hover').textContent()).toBe('order 2')
+  await page.mouse.move(0, 0)
+  await page.getByRole('link', { name: 'order 4' }).waitFor()
+  expect(await page.getByText('Updates wait').isVisible()).toBe(false)
+})
+
+test('a form keeps its text and its focus while its command is unavailable', async () => {
+  group.now = busySituation()
+  const page = await open(await serve())
+  await page.getByRole('link', { name: 'payments Unhealthy' }).click()
+  await page.getByText('Retire this service').first().click()
+  await page.getByLabel('Reason').fill('replaced')
+  for (const [observed, gone] of [
+    [situations['no leader'], 1],
+    [busySituation(), 0],
+  ] as const) {
+    group.now = observed
+    await expect.poll(() => page.locator('.order[data-gone]').count()).toBe(gone)
+    await page.keyboard.type('!')
+  }
+  expect(await page.getByLabel('Reason').inputValue()).toBe('replaced!!')
+})
+
+test('a page that is not read again still shows the current state of the group', async () => {
+  const page = await open(await serve())
+  await page.goto(`${page.url()}manual?page=docs/operate/monitoring.md`)
+  group.now = situations['one replica down']
+  await page.getByRole('link', { name: 'If one more replica fails' }).click()
+  await waitForHeading(page, /^n3 does not answer/)
+})
+
 test('a page that cannot be read again shows its age, and a new result ends that', async () => {
   const report = (passed: string) =>
     ({ code: 0, err: '', out: JSON.stringify({ findings: [], passed: [passed], skipped: [] }) }) as const
@@ -220,7 +287,8 @@ test('long names wrap, so that all columns stay on the screen', async () => {
 })
 
 test('every page fits a phone even with long names, and has the search box', async () => {
-  group.now = busySituation('x'.repeat(120))
+  const busy = busySituation('x'.repeat(120))
+  group.now = { ...busy, activity: { ...busy.activity, transactions: withOrders(1).activity?.transactions ?? [] } }
   const page = await open(await serve())
   await page.setViewportSize({ width: 390, height: 800 })
   const home = page.url()
@@ -236,6 +304,8 @@ test('every page fits a phone even with long names, and has the search box', asy
   ]) {
     await page.goto(home + path)
     expect(await page.evaluate('document.documentElement.scrollWidth'), path).toBe(390)
+    const offScreen = `[...document.querySelectorAll('td[data-title]')].filter((cell) => cell.getBoundingClientRect().right > 390).length`
+    expect(await page.evaluate(offScreen), path).toBe(0)
     expect(await page.getByRole('searchbox', { name: 'Transaction id or label' }).count()).toBe(1)
   }
 })

@@ -58,10 +58,8 @@ test.skipIf(!canRunServers())(
     const follow = (name: string | RegExp) => page.getByRole('link', { name }).first().click()
     await page.goto(await startConsole(end, operator))
 
-    await page.getByRole('heading', { name: /A deferred call from cards has failed/ }).waitFor()
+    await page.getByRole('heading', { name: 'A deferred call from cards has failed permanently: payOut.' }).waitFor()
     await follow('Run it in the console')
-    await page.getByText('Showing 1 of 1 call.').waitFor()
-    await follow('payOut')
     await page.getByText('Retry', { exact: true }).first().click()
     await page.getByRole('button', { name: 'Retry' }).dblclick()
     await page.getByText('Done.').waitFor()

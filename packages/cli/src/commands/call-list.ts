@@ -1,6 +1,6 @@
 import { describeAge } from '@verdict/admin'
-import { type CallFilter, type CallKey, type MatchingCall, maxReportedCalls } from '@verdict/protocol'
-import { maxCallsPerPage } from '@verdict/protocol/internal'
+import { type CallFilter, type CallKey, type MatchingCall, maxReportedCalls, reasonCodes } from '@verdict/protocol'
+import { lastErrorOf, maxCallsPerPage } from '@verdict/protocol/internal'
 import { type CommandContext, print } from '../command-context.ts'
 import { type CallReader, callTarget, withCallReader } from '../requests/calls.ts'
 import { typedCallKey } from '../requests/typed-ids.ts'
@@ -9,6 +9,16 @@ import type { Paint } from '../terminal/terminal.ts'
 import { type FilterOptions, filterOf, operationAdvice } from './call-filter.ts'
 import type { GroupOptions } from './options.ts'
 import { program } from './start-command.ts'
+
+/** Why a call is not done. */
+export interface CallReasons {
+  /** The newer one of `lastError` and an operator's note. */
+  readonly reason: string | null
+  /** Why the last attempt failed. Null if none has, or if the error was not kept. */
+  readonly lastError: string | null
+  /** Which operator has stopped or discarded the call, and why. A stopped call has the state `failed`. */
+  readonly operatorNote: string | null
+}
 
 /** What `verdict call list --json` prints. */
 export interface CallList {
@@ -25,7 +35,7 @@ export interface CallList {
    * Up to 50 failed and waiting calls, the earliest of each state first. With a filter or a paging option: the matching
    * calls, ordered by key.
    */
-  readonly calls: readonly {
+  readonly calls: readonly (CallReasons & {
     readonly key: string
     readonly operation: string
     readonly state: MatchingCall['state']
@@ -33,11 +43,9 @@ export interface CallList {
     /** Time of the next attempt, if the call is waiting. */
     readonly due: string
     readonly group: string
-    /** Why the last attempt failed. */
-    readonly reason: string | null
     /** What may keep the call from completing: `started`, `unknown-operation`, `other-group` or `other-service`. */
     readonly notes: NonNullable<MatchingCall['notes']>
-  }[]
+  })[]
 }
 
 export interface ListOptions extends GroupOptions, FilterOptions {
@@ -106,17 +114,21 @@ function adviceOn(
 }
 
 /** A call as the JSON output has it. */
-export function showCall({
-  key,
-  operation,
-  state,
-  tries,
-  due,
-  group,
-  reason,
-  notes = [],
-}: MatchingCall): CallList['calls'][number] {
-  return { key, operation, state, tries, due: due.toISOString(), group, reason: reason ?? null, notes }
+export function showCall(call: MatchingCall): CallList['calls'][number] {
+  const { key, operation, state, tries, due, group, notes = [] } = call
+  return { key, operation, state, tries, due: due.toISOString(), group, ...reasonsOf(call), notes }
+}
+
+/** A call that was retried keeps an operator's note until its next attempt, but the note no longer applies. */
+export function reasonsOf(call: MatchingCall): CallReasons {
+  const { state, code, reason = null } = call
+  const operatorNote = code === reasonCodes.operatorAborted && state !== 'waiting' ? reason : null
+  return { reason, lastError: lastErrorOf(call) ?? null, operatorNote }
+}
+
+/** The state of a call for people, who must be able to tell a call that was stopped from one that has failed. */
+export function stateOf(call: CallReasons & Pick<MatchingCall, 'state'>): MatchingCall['state'] | 'stopped' {
+  return call.state === 'failed' && call.operatorNote ? 'stopped' : call.state
 }
 
 function describeList(
@@ -143,6 +155,7 @@ export const noteTexts: Readonly<Record<string, string>> = {
 export function describeCalls(calls: CallList['calls'], nowMs: number, paint: Paint): string {
   if (calls.length === 0) return ''
   const hasNotes = calls.some(({ notes }) => notes.length > 0)
+  const hasOperators = calls.some(({ operatorNote }) => operatorNote !== null)
   const columns = [
     { title: 'CALL' },
     { title: 'OPERATION' },
@@ -151,15 +164,17 @@ export function describeCalls(calls: CallList['calls'], nowMs: number, paint: Pa
     { title: 'DUE IN', align: 'right' },
     ...(hasNotes ? [{ title: 'NOTE' }] : []),
     { title: 'LAST REASON' },
+    ...(hasOperators ? [{ title: 'OPERATOR' }] : []),
   ] as const
-  const rows = calls.map(({ key, operation, state, tries, due, reason, notes }) => [
-    key,
-    operation,
-    { text: state, style: state === 'failed' ? 'red' : 'yellow' } as const,
-    String(tries),
-    state === 'waiting' ? describeDue(Date.parse(due) - nowMs) : '-',
-    ...(hasNotes ? [notes.map((note) => noteTexts[note] ?? note).join(', ') || '-'] : []),
-    reason ?? '-',
+  const rows = calls.map((call) => [
+    call.key,
+    call.operation,
+    { text: stateOf(call), style: stateOf(call) === 'failed' ? 'red' : 'yellow' } as const,
+    String(call.tries),
+    call.state === 'waiting' ? describeDue(Date.parse(call.due) - nowMs) : '-',
+    ...(hasNotes ? [call.notes.map((note) => noteTexts[note] ?? note).join(', ') || '-'] : []),
+    call.lastError ?? '-',
+    ...(hasOperators ? [call.operatorNote ?? '-'] : []),
   ])
   return `\n${table(columns, rows, paint)}`
 }

@@ -15,7 +15,7 @@ import { callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'
 import { typedCallKey } from '../requests/typed-ids.ts'
 import { changeMatching } from './call-batches.ts'
 import { type FilterOptions, failedOption, filterOf, withFilterOptions } from './call-filter.ts'
-import { type ListOptions, listCalls } from './call-list.ts'
+import { type CallReasons, type ListOptions, listCalls, reasonsOf, stateOf } from './call-list.ts'
 import {
   type DecisionOptions,
   type GroupOptions,
@@ -27,7 +27,7 @@ import {
 import { program } from './start-command.ts'
 
 /** What `verdict call show --json` prints. */
-export interface CallDetails {
+export interface CallDetails extends CallReasons {
   readonly participant: string
   readonly key: string
   readonly operation: string
@@ -37,8 +37,6 @@ export interface CallDetails {
   readonly isBegun: boolean
   readonly due: string
   readonly group: string
-  /** Why the last attempt failed, or which operator has discarded the call, and why. */
-  readonly reason: string | null
   /** The operations of its compensation. */
   readonly undo: readonly string[]
   /** For a compensation: why the original call was refused. */
@@ -75,7 +73,9 @@ export function defineCallCommand(calls: Command, context: CommandContext): void
     ['waiting', 'started', 'failed'],
     'take over calls that were deferred under another group',
   )
-    .description('retry deferred calls now; a call that is scheduled for later keeps its time')
+    .description(
+      'retry deferred calls now, and count their attempts anew; a call that is scheduled for later keeps its time',
+    )
     .addOption(new Option('--all', 'retry all waiting and failed calls').conflicts('state'))
     .addOption(new Option('--failed', 'retry all failed calls').conflicts('state'))
     .option(
@@ -264,19 +264,20 @@ function printCall(
   if (shown === undefined)
     throw new CommandError(
       'notFound',
-      `${participant} has no such call. It may have completed, been compensated, or been forwarded to another service.`,
+      `The call is no longer stored in ${participant}, or the key is wrong. A call is deleted once it has completed, been compensated, or been forwarded to another service.`,
     )
-  const { due, reason = null, refusal = null, traceparent = null, ...call } = shown
-  const details = { participant, ...call, due: due.toISOString(), reason, refusal, traceparent }
+  const { due, code: _, refusal = null, traceparent = null, ...call } = shown
+  const details = { participant, ...call, due: due.toISOString(), ...reasonsOf(shown), refusal, traceparent }
   print(context, json, details, describeCall)
 }
 
 function describeCall({ participant, key, operation, state, tries, ...call }: CallDetails): string {
   const lines = [
-    `${key}: ${operation}, ${state} at ${participant}`,
+    `${key}: ${operation}, ${stateOf({ ...call, state })} at ${participant}`,
     `tries: ${tries}${call.isBegun ? ', the last one has not finished' : ''}`,
     state === 'waiting' ? `due: ${call.due}` : undefined,
-    call.reason === null ? undefined : `last reason: ${call.reason}`,
+    call.lastError === null ? undefined : `last reason: ${call.lastError}`,
+    call.operatorNote === null ? undefined : `operator: ${call.operatorNote}`,
     call.refusal === null ? undefined : `compensates for a refused call: ${call.refusal}`,
     `undo: ${call.undo.length === 0 ? 'none' : call.undo.join(', ')}`,
     `transaction: ${transactionOfCall(key as CallKey)}`,

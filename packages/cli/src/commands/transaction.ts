@@ -72,7 +72,7 @@ async function show(context: CommandContext, id: string, options: RequestOptions
   const summary = isFinal
     ? `${txnId} ${ended} The group did not have to decide it, so nothing is recorded.`
     : `${describeNothing(shown, view)}\nAn attempt with this id ${ended}`
-  throw new CommandError('notFound', report.cause === undefined ? summary : `${summary}\n${report.cause}`)
+  throw new CommandError('notFound', [summary, ...report.details].join('\n'))
 }
 
 async function draw(context: CommandContext, id: string, options: ShowOptions): Promise<void> {
@@ -85,9 +85,9 @@ async function draw(context: CommandContext, id: string, options: ShowOptions): 
 }
 
 const noNotes =
-  'the leader has no notes on this transaction. A leader takes notes only on transactions that it decides itself, ' +
-  'so it usually has none if the callback threw an error. ' +
-  'Of those that it decides, it keeps the last 1,000 that were slow, aborted or resumed, or had a hazard, and a sample of the rest. ' +
+  'its timeline is unknown, because the leader has no notes on this transaction. ' +
+  'A leader takes notes only on transactions that it decides itself, so it usually has none if the callback threw an error. ' +
+  'It keeps only a sample of its recent notes, and prefers those on slow and aborted transactions. ' +
   'Run `verdict txn show` without --picture to see the record.'
 
 async function list(context: CommandContext, options: ListOptions): Promise<void> {
@@ -274,7 +274,16 @@ export function describeTransaction(shown: RecordedTransaction, nowMs: number, p
       : `${paint('yellow', 'resolved')} at ${participant}: ${kind}. ${note}\n  by ${resolved.by} (as ${resolved.as}) at ${resolved.at}: ${resolved.because}\n`,
   )
   const lines = facts.map(([name, value]) => `${name.padEnd(11)}  ${value}\n`)
-  return [...lines, '\n', branchTable, ...(warnings.length === 0 ? [] : ['\n', ...warnings])].join('')
+  const missing = describeMissingBranches(shown)
+  const parts = [lines.join(''), branches.length > 0 && branchTable, missing && `${missing}\n`, warnings.join('')]
+  return parts.filter(Boolean).join('\n')
+}
+
+/** Says that a record may lack services. Only a commit request of the client lists all of them. */
+export function describeMissingBranches({ onePhase, actor, branches }: RecordedTransaction): string | undefined {
+  if (branches.length === 0) return 'It is unknown which services took part.'
+  if (onePhase) return 'It is unknown whether other services took part without writing.'
+  return actor.kind === 'owner' ? undefined : 'It is unknown whether other services took part.'
 }
 
 /** Describes which participant has committed a transaction in one phase. Undefined if the group has decided it. */

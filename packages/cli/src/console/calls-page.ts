@@ -2,7 +2,7 @@ import { exitCodes } from '@verdict/admin'
 import { type CallKey, maxReportedCalls } from '@verdict/protocol'
 import { transactionOfCall } from '@verdict/protocol/internal'
 import type { CallDetails } from '../commands/call.ts'
-import { type CallList, noteTexts } from '../commands/call-list.ts'
+import { type CallList, type CallReasons, noteTexts, stateOf } from '../commands/call-list.ts'
 import { count } from '../findings/finding.ts'
 import { callsOf, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
@@ -13,7 +13,7 @@ import { reasonOf } from './run-command.ts'
 import { describeRetried, unknownServices } from './services-page.ts'
 import type { SubjectOptions, SubjectView } from './subject.ts'
 
-const states = { waiting: 'Waiting', failed: 'Failed', discarded: 'Discarded' } as const
+const states = { waiting: 'Waiting', failed: 'Failed', stopped: 'Stopped', discarded: 'Discarded' } as const
 
 /** Lists the services that report an outbox. */
 export function writeOutboxes(observed: Observation): Markup {
@@ -28,7 +28,7 @@ export function writeOutboxes(observed: Observation): Markup {
         ? markup`<a href="${pathOf({ kind: 'calls', name, only: { state: 'failed' } })}">${amount(failed)}</a>`
         : 'Unknown',
     ])
-  return markup`${rows.length > 0 && writeTable(['Service', 'Being retried', 'Failed'], rows)}
+  return markup`${rows.length > 0 && writeTable(['Service', 'Being retried', 'Failed or stopped'], rows)}
 <p class="counts">Only running services report their deferred calls${rows.length === 0 && ', and none does now'}.</p>`
 }
 
@@ -52,17 +52,17 @@ async function viewList(name: string, { run, group, query }: SubjectOptions): Pr
   if (found.out === '') return { body: markup`${forms}<p>${writeText(reasonOf(found))}</p>` }
   const { waiting, failed, foreign, matching = waiting + failed, next, calls } = JSON.parse(found.out) as CallList
   const choices = Object.entries({
-    ...states,
     waiting: `Waiting (${amount(waiting)})`,
-    failed: `Failed (${amount(failed)})`,
+    failed: `Failed or stopped (${amount(failed)})`,
+    discarded: states.discarded,
   })
-  const rows = calls.map(({ key, operation, state, tries, due, reason, notes }) => [
+  const rows = calls.map(({ key, operation, notes, ...call }) => [
     markup`<a href="${pathOf({ kind: 'calls', name, only: { key } })}">${operation}</a><small>${key}</small>`,
-    markup`${states[state]}<small>${notes.map((note) => noteTexts[note] ?? note).join(', ')}</small>`,
-    amount(tries),
-    time(due),
-    reason ?? '–',
-    linkToTransaction(key),
+    markup`${states[stateOf(call)]}<small>${call.operatorNote ?? notes.map((note) => noteTexts[note] ?? note).join(', ')}</small>`,
+    amount(call.tries),
+    time(call.due),
+    describeLastError(call) ?? '–',
+    linkToTransaction(key, 'Show'),
   ])
   const titles = ['Call', 'State', 'Attempts', 'Due or ended (UTC)', 'Last error', 'Transaction']
   const body = markup`${forms}<div class="filters">${writeFilter('calls', filter, 'State', choices)}</div>
@@ -88,9 +88,10 @@ async function viewCall(name: string, typed: string, { run, group }: SubjectOpti
   const facts = writeFacts({
     Operation: call.operation,
     Key: markup`<code>${key}</code>`,
-    State: `${states[state]} after ${count(tries, 'attempt')}${isBegun ? ', of which the last is running or was interrupted' : ''}`,
+    State: `${states[stateOf(call)]} after ${count(tries, 'attempt')}${isBegun ? ', of which the last is running or was interrupted' : ''}`,
     [state === 'waiting' ? 'Due' : 'Ended']: `${time(call.due)} UTC`,
-    'Last error': call.reason ?? undefined,
+    'Last error': describeLastError(call),
+    "Operator's note": call.operatorNote ?? undefined,
     'Compensates for': call.refusal ?? undefined,
     Compensation: undo.join(', ') || 'None',
     Transaction: linkToTransaction(key),
@@ -104,9 +105,19 @@ async function viewCall(name: string, typed: string, { run, group }: SubjectOpti
   return { body: markup`${facts}${back}`, offers: commands[state].map((each) => ({ name: each, fields: { key } })) }
 }
 
-function linkToTransaction(key: string): Markup | string {
+/** An older release or a custom resource replaces the error with an operator's note. */
+function describeLastError({
+  lastError,
+  operatorNote,
+  tries,
+}: CallReasons & { readonly tries: number }): string | undefined {
+  return lastError ?? (operatorNote && tries > 0 ? 'Unknown' : undefined)
+}
+
+/** A list shows no short id, because the search cannot find an old one-phase commit by it. */
+function linkToTransaction(key: string, text?: string): Markup | string {
   // The key of a scheduled run has its time, and an id that no transaction has.
   if (key.includes(':')) return 'None (schedule)'
   const id = transactionOfCall(key as CallKey)
-  return markup`<a href="${pathOf({ kind: 'transaction', name: id })}">…${id.slice(-8)}</a>`
+  return markup`<a href="${pathOf({ kind: 'transaction', name: id })}">${text ?? id}</a>`
 }

@@ -29,19 +29,16 @@ export function writeFacts(facts: Readonly<Record<string, string | Markup | unde
   return markup`<dl>${rows}</dl>`
 }
 
-/** Writes a table, which scrolls sideways if the window is too narrow. */
-export function writeTable(
-  titles: readonly (string | Markup)[],
-  rows: readonly (readonly (string | Markup)[])[],
-): Markup {
+/** Writes a table. On a phone each row becomes a block, in which the cells show their titles. */
+export function writeTable(titles: readonly string[], rows: readonly (readonly (string | Markup)[])[]): Markup {
   return markup`<div class="wide"><table><thead><tr>${titles.map((title) => markup`<th scope="col">${title}</th>`)}</tr></thead>
-<tbody>${rows.map((cells) => markup`<tr>${cells.map(writeCell)}</tr>`)}</tbody></table></div>`
+<tbody>${rows.map((cells) => markup`<tr>${cells.map((cell, at) => writeCell(cell, titles[at]))}</tr>`)}</tbody></table></div>`
 }
 
 /** Only a cell with a long word may break within words, because the browser would squeeze the other cells too. */
-function writeCell(cell: string | Markup): Markup {
+function writeCell(cell: string | Markup, title: string | undefined): Markup {
   const hasLongWord = /[^ \n]{20}/.test(markup`${cell}`.text.replaceAll(/<[^>]*>/g, ' '))
-  return markup`<td${hasLongWord && markup` class="long"`}>${cell}</td>`
+  return markup`<td data-title="${title}"${hasLongWord && markup` class="long"`}>${cell}</td>`
 }
 
 /** Writes a link to the page at `path` for each value of one filter. The links keep the other filters. */

@@ -2,6 +2,7 @@ import { CommandError, findReplicas, GroupClient, type KnownGroup } from '@verdi
 import type { GroupName, StatusReport } from '@verdict/protocol'
 import type { Clock, Timer } from '@verdict/runtime'
 import {
+  callsOf,
   leaderReport,
   type Observation,
   type ObservedCalls,
@@ -33,8 +34,8 @@ export interface GroupWatchOptions {
   /** Addresses of the NATS servers, for display. */
   readonly address: string
   readonly clock: Clock
-  /** Requests the deferred calls of some services. */
-  readonly requestCalls?: () => Promise<readonly ObservedCalls[]>
+  /** Requests the deferred calls of some services. It gets the names of those that report failed calls. */
+  readonly requestCalls?: (failing: readonly string[]) => Promise<readonly ObservedCalls[]>
 }
 
 /**
@@ -50,7 +51,9 @@ export class GroupWatch {
   #disconnected = 'Not connected to NATS yet.'
   #unreachableSinceMs: number | undefined
   #ledMs: number | undefined
-  readonly #calls = new Map<string, ObservedCalls>()
+  #calls: readonly ObservedCalls[] = []
+  /** The numbers of failed calls that the services had reported at the last request. */
+  #failedCounts = ''
   #callsAtMs = -Infinity
   #details: { readonly found: LeaderDetails; readonly atMs: number } | undefined
   #pendingDetails: Promise<LeaderDetails> | undefined
@@ -142,10 +145,10 @@ export class GroupWatch {
       // The group may have been made anew, or restored, under its name.
       else this.#group = await findReplicas(client, this.#options.name).catch(() => this.#group)
       const observed = observe(reports, atMs)
-      this.#requestCalls(atMs)
       const leader = leaderReport(observed)
       const details = leader && (await this.#detailsOf(client, leader, atMs))
-      return { ...observed, ...this.#durations(observed), ...details, calls: [...this.#calls.values()] }
+      this.#requestCalls({ ...observed, ...details })
+      return { ...observed, ...this.#durations(observed), ...details, calls: this.#calls }
     } catch (error) {
       if (!(error instanceof CommandError)) throw error
       const isRefused = error.cause !== undefined // by NATS, for want of a permission
@@ -175,7 +178,7 @@ export class GroupWatch {
 
   #forget(): void {
     this.#lastReplyMs.clear()
-    this.#calls.clear()
+    this.#calls = []
     this.#callsAtMs = -Infinity
     this.#ledMs = undefined
     this.#unreachableSinceMs = undefined
@@ -210,14 +213,18 @@ export class GroupWatch {
    * The next observation has the replies: a service that is down would delay this one. What was known of its calls
    * stays.
    */
-  #requestCalls(atMs: number): void {
-    if (atMs - this.#callsAtMs < callsMs) return
-    this.#callsAtMs = atMs
-    void this.#options.requestCalls?.().then((replies) => {
-      for (const each of replies) {
-        const previous = each.unknown === undefined ? undefined : this.#calls.get(each.participant)
-        this.#calls.set(each.participant, { ...each, ...previous, ...(each.unknown && { unknown: each.unknown }) })
-      }
+  #requestCalls(observed: Observation): void {
+    const failing = callsOf(observed).filter(({ failed }) => failed > 0)
+    const counts = failing.map(({ participant, failed }) => `${participant} ${failed}`).join()
+    if (observed.atMs - this.#callsAtMs < callsMs && counts === this.#failedCounts) return
+    this.#callsAtMs = observed.atMs
+    this.#failedCounts = counts
+    void this.#options.requestCalls?.(failing.map(({ participant }) => participant)).then((replies) => {
+      if (this.#callsAtMs > observed.atMs) return // a newer request has been sent
+      this.#calls = replies.map(({ unknown, ...each }) => {
+        const previous = this.#calls.find(({ participant }) => participant === each.participant)
+        return unknown === undefined ? each : { ...each, ...previous, unknown }
+      })
     })
   }
 }

@@ -1,6 +1,8 @@
 import type { ServerResponse } from 'node:http'
 import { systemClock } from '@verdict/runtime'
 import type { Observation } from '../findings/observation.ts'
+import type { Markup } from '../markup.ts'
+import { writeGroupState } from './overview-page.ts'
 import type { Page } from './page.ts'
 
 /** Observes a group while a window is open. */
@@ -41,17 +43,22 @@ export class LiveStreams {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`retry: ${retryMs}\n\n`)
     this.#streams.push(response)
     if (this.#streams.length > maxStreams) this.#streams.shift()?.end()
-    let last = ''
+    const sent = new Map<string, string>()
+    const writeChanged = (event: string, { text }: Markup): void => {
+      if (text !== sent.get(event)) write(`event: ${event}\ndata: ${text.replaceAll(/\r\n?|\n/g, '\ndata: ')}`)
+      sent.set(event, text)
+    }
     let nextReadMs = -Infinity
     const update = async (observed?: Observation): Promise<void> => {
+      // The state of the group does not wait for a page that is read slowly.
+      if (observed !== undefined) writeChanged('state', writeGroupState(observed))
       const startMs = systemClock.nowMs()
       if (startMs < nextReadMs) return
       nextReadMs = Infinity
       const { main, refresh } = await read(observed)
       const endMs = systemClock.nowMs()
       nextReadMs = refresh === 'slowly' ? endMs + Math.max(slowPauseMs, pausePerRead * (endMs - startMs)) : endMs
-      if (main.text !== last) write(`data: ${main.text.replaceAll(/\r\n?|\n/g, '\ndata: ')}`)
-      last = main.text
+      writeChanged('message', main)
       write('event: read\ndata:')
     }
     const write = (event: string): void => {

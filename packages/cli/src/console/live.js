@@ -1,4 +1,4 @@
-// Keeps the page up to date: the server sends its `main` element whenever that has changed.
+// Keeps the page up to date: the server sends its `main` element and the state of the group whenever they change.
 
 /** After so long without a message the console counts as lost. A stream that gave way to another is back sooner. */
 const staleMs = 8_000
@@ -6,12 +6,19 @@ const staleMs = 8_000
 /** A page that was read longer ago shows its age. */
 const oldMs = 10_000
 
+const rows = 'tbody tr, li'
+
 const { live } = document.body.dataset
 const main = document.querySelector('main')
 const lost = document.querySelector('#lost')
 const old = document.querySelector('#old')
 const spoken = document.querySelector('#spoken')
+const paused = document.querySelector('#paused')
 let readAtMs = Date.now()
+let hasMouse = false
+/** The `main` element that the server has sent last, until it is shown. */
+let latest
+let shownLayout = layoutOf(main)
 follow()
 setInterval(showAge, 1_000)
 
@@ -45,13 +52,15 @@ function follow() {
       resetAlarm()
       lost.hidden = true
     })
+    events.addEventListener('state', ({ data }) => morph(document.querySelector('#state'), parse(data)))
     events.onmessage = ({ data }) => {
       if (live === undefined) return // a static page, which only shows whether the console still runs
-      const next = new DOMParser().parseFromString(data, 'text/html').querySelector('main')
+      const next = parse(data)
       if (next.dataset.title !== undefined) document.title = `${next.dataset.title} – Verdict`
       // A screen reader reads out another fact, but not each new number in the same one.
-      if (next.dataset.key !== main.dataset.key) spoken.textContent = next.dataset.title
-      morph(main, next)
+      if (next.dataset.key !== (latest ?? main).dataset.key) spoken.textContent = next.dataset.title
+      latest = next
+      show()
     }
     resetAlarm()
   }
@@ -59,31 +68,79 @@ function follow() {
   open()
 }
 
+function parse(html) {
+  return new DOMParser().parseFromString(html, 'text/html').body.firstElementChild
+}
+
+/** Shows the latest `main`, unless that would put another row under the mouse. */
+function show() {
+  if (latest === undefined) return
+  const isOnRow = hasMouse && main.querySelector(`:is(${rows}, .also > summary, nav a):hover`) !== null
+  paused.hidden = !isOnRow || layoutOf(latest) === shownLayout
+  if (!paused.hidden) return
+  shownLayout = layoutOf(latest)
+  morph(main, latest)
+  latest = undefined
+}
+
+function layoutOf(root) {
+  return [root.dataset.key, ...Array.from(root.querySelectorAll(`${rows}, a, [id]`), identityOf)].join('\n')
+}
+
+/** Only nodes with the same identity are made alike, so a link, a button or a row never turns into another one. */
+function identityOf(node) {
+  if (node.nodeType !== Node.ELEMENT_NODE) return node.nodeName
+  const isRow = node.matches(rows)
+  const target = (isRow ? node.querySelector('a') : node)?.getAttribute('href')
+  return `${node.nodeName} ${node.id} ${target ?? (isRow ? node.firstChild.textContent : node.dataset.copy)}`
+}
+
 /** Makes one element like another, and leaves alone what is the same: what was typed, opened or selected stays. */
 function morph(now, next) {
-  if (now.matches('.order[open]')) return // a command must not change while it is being confirmed
+  delete now.dataset.gone
+  if (isFilledIn(now)) return // a command must not change while it is being confirmed
   for (const { name } of [...now.attributes]) if (!next.hasAttribute(name) && name !== 'open') now.removeAttribute(name)
   for (const { name, value } of next.attributes) if (now.getAttribute(name) !== value) now.setAttribute(name, value)
-  const children = [...next.childNodes]
-  const ids = new Set(children.map(({ id }) => id))
-  for (const gone of [...now.children]) if (gone.id && !ids.has(gone.id)) gone.remove()
+  const unused = Map.groupBy(now.childNodes, identityOf)
+  const pairs = Array.from(next.childNodes, (child) => [unused.get(identityOf(child))?.shift(), child])
+  const gone = [...unused.values()].flat()
+  for (const node of gone) drop(node)
   let at = now.firstChild
-  for (const child of children) {
-    const same = child.id ? [...now.children].find(({ id }) => id === child.id) : at
-    if (same?.nodeName !== child.nodeName || same.id !== child.id) now.insertBefore(child, at)
-    else {
-      if (same === at) at = at.nextSibling
-      else now.insertBefore(same, at)
-      if (same.nodeType === Node.ELEMENT_NODE) morph(same, child)
-      else if (same.data !== child.data) same.data = child.data
-    }
-  }
-  while (at) {
-    const rest = at.nextSibling
-    at.remove()
-    at = rest
+  for (const [same, child] of pairs) {
+    while (same !== undefined && gone.includes(at)) at = at.nextSibling
+    // An element that is moved loses the focus, so the others move around it.
+    if (same === at || same?.contains(document.activeElement)) at = same.nextSibling
+    else now.insertBefore(same ?? child, at)
+    if (same?.nodeType === Node.ELEMENT_NODE) morph(same, child)
+    else if (same !== undefined && same.data !== child.data) same.data = child.data
   }
 }
+
+function isFilledIn(element) {
+  return element.matches('.order') && (element.open || [...element.querySelectorAll('input')].some(isChanged))
+}
+
+function isChanged({ value, defaultValue, type, checked }) {
+  return type === 'checkbox' ? checked : value !== defaultValue
+}
+
+/** Removes a node. A form that is being filled in and the row with the focus stay, and are marked as out of date. */
+function drop(node) {
+  const kept = [...[...main.querySelectorAll('.order')].filter(isFilledIn), document.activeElement?.closest(rows)]
+  if (kept.includes(node)) node.dataset.gone = ''
+  else if (kept.some((each) => node.contains(each ?? null))) for (const child of [...node.childNodes]) drop(child)
+  else node.remove()
+}
+
+document.addEventListener('pointermove', ({ pointerType }) => {
+  hasMouse = pointerType !== 'touch' // after a touch, `:hover` matches until the next one
+  show()
+})
+
+document.documentElement.addEventListener('pointerleave', () => {
+  hasMouse = false
+  show()
+})
 
 document.addEventListener('click', ({ target }) => {
   const text = target.dataset?.copy

@@ -2,7 +2,9 @@ import type { StatusReport } from '@verdict/protocol'
 import { deadlockManual, describeDeadlocks } from '../findings/deadlocks.ts'
 import { diagnose } from '../findings/diagnose.ts'
 import { count, type Finding } from '../findings/finding.ts'
+import { givenName } from '../findings/network.ts'
 import { leaderReport, type Observation, type ObservedReplica } from '../findings/observation.ts'
+import { toleranceOf } from '../findings/tolerance.ts'
 import { type Markup, markup } from '../markup.ts'
 import { writeActivity } from './activity-view.ts'
 import { age } from './elements.ts'
@@ -23,6 +25,22 @@ export function overviewPage(name: string, observed: Observation): Page {
 ${others.length > 0 && markup`<section aria-labelledby="also"><h2 id="also">Other findings</h2>${others.slice(0, maxRows).map(writeCollapsed)}</section>`}
 ${writeActivity(observed)}${writeDeadlocks(observed)}${writeServiceRow(observed)}${writeGroup(name, observed)}</main>`
   return { title: first.summary, at: '/', main }
+}
+
+/**
+ * Writes the line that every page has. It begins with what the group survives, because a worse finding about a service
+ * must not hide that a server is down.
+ */
+export function writeGroupState(observed: Observation): Markup {
+  const [first] = diagnose(observed)
+  const { failures, planned = 0 } = toleranceOf(observed) ?? {}
+  const tolerance =
+    failures === 0
+      ? 'If one more replica fails, the group stops.'
+      : `The group can lose ${count(failures ?? 0, 'replica')}.`
+  const advice = first.key === 'leaderless' && ` ${first.action}`
+  const isUrgent = first.level === 'act' || first.level === 'wait'
+  return markup`<a id="state" href="./" data-level="${first.level}"><b class="since">${labelOf(first)}</b> <span>${planned > 0 && `${tolerance} `}${first.summary}${advice}</span> <u>${isUrgent ? 'What to do' : 'Details'}</u></a>`
 }
 
 /** Most rows of a list. */
@@ -50,7 +68,7 @@ function writeDeadlocks(observed: Observation): Markup | undefined {
 function writeGroup(name: string, observed: Observation): Markup {
   const leader = leaderReport(observed)
   return markup`<section aria-labelledby="group"><h2 id="group">Coordinator group ${name}</h2>
-<ul class="replicas">${observed.replicas.map((each) => writeReplica(each, observed.unreachable === undefined))}</ul>${leader && markup`<p class="counts">${describeCounts(leader)}</p>`}</section>`
+<ul class="replicas">${observed.replicas.map((each) => writeReplica(each, observed))}</ul>${leader && markup`<p class="counts">${describeCounts(leader)}</p>`}</section>`
 }
 
 function describeCounts({ underway, unsettled, hazardous }: StatusReport): string {
@@ -65,8 +83,10 @@ const roles = {
   'pre-candidate': 'Candidate',
 } as const
 
-function writeReplica({ replica, isLearner, report, silentMs }: ObservedReplica, wasQueried: boolean): Markup {
+function writeReplica({ replica, isLearner, report, silentMs }: ObservedReplica, observed: Observation): Markup {
+  const name = givenName(observed, replica)
+  const wasQueried = observed.unreachable === undefined
   const silent = silentMs === undefined ? (wasQueried ? 'No answer' : 'Unknown') : `No answer for ${age(silentMs)}`
   const state = report === undefined ? silent : isLearner ? 'Learner (no vote)' : roles[report.role]
-  return markup`<li data-role="${report?.role ?? 'silent'}"><b>${replica}</b> <span>${state}</span></li>`
+  return markup`<li data-role="${report?.role ?? 'silent'}"><b>${name}</b> <span>${state}</span>${name !== replica && markup` <small>${replica}</small>`}</li>`
 }

@@ -43,9 +43,10 @@ export function pathOf({ kind, name, only }: Subject): string {
 /**
  * Writes a whole page. It is complete without its script, which keeps it up to date, and writes into `spoken` what a
  * screen reader reads out.
+ * @param state the line with the state of the group
  * @param live the query of `/live` that reads the page again
  */
-export function writePage({ title, at, main, refresh }: Page, live: URLSearchParams): string {
+export function writePage({ title, at, main, refresh }: Page, state: Markup, live: URLSearchParams): string {
   const isFixed = refresh === 'on-reload' || refresh === 'never'
   const links = Object.entries(menuItems).map(
     ([path, name]) => markup`<a href=".${path}"${path === at && markup` aria-current="page"`}>${name}</a>`,
@@ -56,6 +57,7 @@ export function writePage({ title, at, main, refresh }: Page, live: URLSearchPar
 <link rel="icon" href="data:,"><link rel="stylesheet" href="console.css"><script type="module" src="live.js"></script></head>
 <body${!isFixed && markup` data-live="${live.toString()}"`}><header><b>Verdict</b><nav aria-label="Pages">${links}</nav>
 <form action="search" role="search" aria-label="All transactions"><input type="search" name="q" required aria-label="Transaction id or label" placeholder="Transaction id or label" spellcheck="false"><button>Search</button></form></header>
+${state}<p id="paused" hidden>Updates wait while the pointer is on a row.</p>
 <p id="lost" role="alert" hidden>The console has stopped, or the connection to it was lost. This page is out of date. Start <code>verdict console</code> again, and open its link.</p>
 ${refresh !== 'never' && markup`<p id="old" hidden>This page shows the state of <span></span> ago. ${isFixed ? 'Reload it to see the current state.' : 'It is waiting for an update.'}</p>`}
 <p id="spoken" role="status" class="unseen"></p>

@@ -9,7 +9,7 @@ export interface CommandResult {
 
 /** Why a command has failed, without the name of the program. */
 export function reasonOf({ err }: CommandResult): string {
-  return err.replace(/^verdict: /, '').trim()
+  return err.replace(/^verdict: /m, '').trim()
 }
 
 /**

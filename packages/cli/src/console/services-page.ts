@@ -148,7 +148,7 @@ function writeOutbox({ participant: name, instances }: ObservedService): Markup 
   return markup`<h2>Outbox</h2>${writeFacts({
     Due: isCounted ? amount(highest('due')) : 'Unknown',
     'Overdue for': highest('dueForMs') > 0 ? age(highest('dueForMs')) : undefined,
-    Failed: amount(highest('failed')),
+    'Failed or stopped': amount(highest('failed')),
     'Being retried': describeRetried(instances),
     Failing: failing ?? (isCounted ? 'None' : 'Unknown'),
   })}<p class="counts"><a href="${pathOf({ kind: 'calls', name })}">Show the deferred calls</a></p>`

@@ -10,6 +10,9 @@ import { type RunCommand, reasonOf } from './run-command.ts'
 /** How long the result of a permission check is used, because NATS logs each refusal. */
 const permissionMs = 60_000
 
+/** Services with failed calls whose outboxes are read, besides those that the operator has named. */
+const maxFailingServices = 10
+
 /** Runs one command line in this process. */
 export type RunProgram = (args: readonly string[], context: CommandContext) => Promise<ExitCode>
 
@@ -45,7 +48,12 @@ export async function startConsole(options: StartOptions): Promise<ConnectedCons
     known,
     address,
     clock,
-    requestCalls: () => requestCalls(run, group, services),
+    // Only the list of a service shows which of its failed calls were stopped. Without it, the service's count applies.
+    requestCalls: async (failing) => {
+      const others = failing.length > 0 && (await maySendOrders()) ? failing.slice(0, maxFailingServices) : []
+      const replies = await requestCalls(run, group, [...new Set([...services, ...others])])
+      return replies.filter(({ participant, unknown }) => unknown === undefined || services.includes(participant))
+    },
   })
   let permission: { readonly isGranted: boolean; readonly atMs: number } | undefined
   const maySendOrders = async (): Promise<boolean> => {

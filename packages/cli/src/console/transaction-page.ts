@@ -1,8 +1,13 @@
 import { parseId, type StatusReport, type TransactionId } from '@verdict/protocol'
 import { withoutRaisedText } from '@verdict/protocol/internal'
-import { describeOnePhase, type RecordedTransaction, type ShownTransaction } from '../commands/transaction.ts'
+import {
+  describeMissingBranches,
+  describeOnePhase,
+  type RecordedTransaction,
+  type ShownTransaction,
+} from '../commands/transaction.ts'
 import { describeOutcome, type FoundTransaction, type SearchResult } from '../commands/transaction-search.ts'
-import { explainAbort, listReported } from '../findings/abort-reasons.ts'
+import { describeServices, explainAbort, listReported } from '../findings/abort-reasons.ts'
 import { list } from '../findings/finding.ts'
 import { leaderReport } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
@@ -15,6 +20,8 @@ import { type RunCommand, reasonOf } from './run-command.ts'
 import type { SubjectOptions, SubjectView } from './subject.ts'
 import { writeReported } from './transactions-page.ts'
 
+const unknownTimeline = markup`<h2>Timeline</h2><p>The timeline is unknown, because the leader keeps notes on only a sample of the transactions.</p>`
+
 /** Shows the record of a transaction, or else what its client has reported. */
 export async function viewTransaction(typed: string, { run, observed }: SubjectOptions): Promise<SubjectView> {
   const found = await run('txn', 'show', '--json', '--', typed)
@@ -26,7 +33,7 @@ export async function viewTransaction(typed: string, { run, observed }: SubjectO
   const leader = leaderReport(observed)
   if (shown.recorded) {
     const waitingFor = leader?.inDoubt.find((each) => each.id === id)?.waitingFor
-    const body = markup`${writeRecord(shown, leader)}${picture}${reported}`
+    const body = markup`${writeRecord(shown, leader)}${picture ?? unknownTimeline}${reported}`
     if (shown.settled) return { body, offers: offersForTroubles(id, leader) }
     const hazardous = shown.hazards.toSorted((a, b) => Number(a.resolved !== null) - Number(b.resolved !== null))
     const services = [
@@ -86,6 +93,7 @@ function writeMatch(id: TransactionId, match: FoundTransaction): Markup {
     Outcome: describeOutcome(match),
     Cause: cause,
     'What to do': remedy && markup`${writeText(remedy)}`,
+    Services: describeServices({ ...match, id }),
     Reported: match.at === null ? undefined : `${time(match.at)} UTC`,
   })
 }
@@ -135,6 +143,7 @@ function writeRecord(shown: RecordedTransaction, leader: StatusReport | undefine
       ? undefined
       : `${actor.name}${actor.kind === 'operator' ? `, an operator (as ${actor.as})` : ''}`
   const votes = branches.map(({ participant, vote }) => [participant, onePhase ? '-' : vote])
+  const missing = describeMissingBranches(shown)
   const found = hazards.map(({ participant, kind, note, resolved }) => [
     participant,
     `${kind}. ${note}`,
@@ -154,5 +163,5 @@ function writeRecord(shown: RecordedTransaction, leader: StatusReport | undefine
     Finished: settled ? 'Every service has applied the outcome.' : describeUnfinished(shown, leader),
   })}
 ${hazards.length > 0 && markup`<h2>Hazards</h2>${writeTable(['Service', 'What was found', 'State'], found)}`}
-<h2>Services</h2>${writeTable(['Service', 'Vote'], votes)}`
+<h2>Services</h2>${votes.length > 0 && writeTable(['Service', 'Vote'], votes)}${missing && markup`<p class="counts">${missing}</p>`}`
 }

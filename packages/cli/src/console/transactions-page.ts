@@ -1,8 +1,15 @@
 import { ownerOf } from '@verdict/protocol'
 import { type ListedTransaction, otherAborts } from '@verdict/protocol/internal'
-import { explainAbort, listReported } from '../findings/abort-reasons.ts'
+import {
+  describeServices,
+  explainAbort,
+  listReported,
+  type ReportedTransaction,
+  servicesIn,
+} from '../findings/abort-reasons.ts'
 import { leaderReport, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
+import { shortId } from '../requests/typed-ids.ts'
 import { age, amount, milliseconds, writeFacts, writeFilter, writeTable } from './elements.ts'
 import { type Page, pathOf, writeText } from './page.ts'
 
@@ -35,22 +42,22 @@ export function transactionsPage(
   return { title: 'Transactions', at: '/transaction', main }
 }
 
-/** The calling service comes first. */
-function servicesIn({ id, participants, participant }: ListedTransaction): readonly string[] {
-  return [...new Set<string>([ownerOf(id), ...participants, ...(participant ? [participant] : [])])]
+/** The time of day where the console runs, in the first `length` characters of `12:00:00 GMT+0100`. */
+function timeOf({ atMs }: ReportedTransaction, length: number): string {
+  return atMs === undefined ? 'Unknown' : new Date(atMs).toTimeString().slice(0, length)
 }
 
-function writeRecent(all: readonly ListedTransaction[], filter: URLSearchParams): Markup {
+function writeRecent(all: readonly ReportedTransaction[], filter: URLSearchParams): Markup {
   const { service, outcome, code } = Object.fromEntries(filter)
   const rows = all
     .filter((each) => !service || servicesIn(each).includes(service))
     .filter((each) => (!outcome || each.outcome === outcome) && (!code || each.code === code))
     .map((each) => [
-      new Date(each.atMs).toTimeString().slice(0, 8),
+      timeOf(each, 8),
       milliseconds(each.durationMs),
       ownerOf(each.id),
       markup`${linkTo(each.id, each.about ?? each.route)}${each.about && markup`<small>${each.route}</small>`}`,
-      servicesIn(each).slice(1).join(', ') || '–',
+      describeServices(each, 1),
       markup`${writeOutcome(each)}${each.code && markup`<small>${explainAbort(each)[0]}</small>`}`,
     ])
   const services = [...new Set([...all.flatMap(servicesIn), ...(service ? [service] : [])])].toSorted()
@@ -83,11 +90,11 @@ function writeUnfinished(observed: Observation): Markup {
 ${writeTable(['Age', 'Caller', 'Transaction', 'Waiting for', 'Outcome'], rows)}</details>`
 }
 
-function linkTo(id: string, text = `…${id.slice(-8)}`): Markup {
+function linkTo(id: string, text = shortId(id)): Markup {
   return markup`<a href="${pathOf({ kind: 'transaction', name: id })}"><bdi>${text}</bdi></a>`
 }
 
-function writeOutcome({ outcome }: ListedTransaction): Markup {
+function writeOutcome({ outcome }: ReportedTransaction): Markup {
   return markup`<span class="health ${outcome}">${outcomes[outcome]}</span>`
 }
 
@@ -104,8 +111,8 @@ export function writeReported(observed: Observation, id: string): Markup | undef
     'What to do': advice && markup`${writeText(advice)}`,
     Label: found.about,
     Route: found.route,
-    Services: servicesIn(found).join(', '),
-    Time: new Date(found.atMs).toTimeString().slice(0, 17),
-    Duration: milliseconds(found.durationMs),
+    Services: describeServices(found),
+    Time: timeOf(found, 17),
+    Duration: found.durationMs === undefined ? 'Unknown' : milliseconds(found.durationMs),
   })}`
 }

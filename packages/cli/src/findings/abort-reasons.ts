@@ -1,10 +1,12 @@
 import { STATUS_CODES } from 'node:http'
-import { ownerOf, reasonCodes } from '@verdict/protocol'
+import { ownerOf, reasonCodes, type TransactionId } from '@verdict/protocol'
 import {
   type AbortHint,
   abortHintOf,
   isLockConflict,
   type ListedTransaction,
+  maxListedParticipants,
+  mayHaveHint,
   type ReasonCode,
   withoutRaisedText,
 } from '@verdict/protocol/internal'
@@ -13,21 +15,34 @@ import type { Observation } from './observation.ts'
 type Explanation = readonly [cause: string, remedy?: string]
 
 /**
+ * What is still known of a transaction. An example, a decision or a search result lacks some facts of the client's
+ * list, and these must be shown as unknown. Only that list has `participants`.
+ */
+export type KnownTransaction = Partial<Omit<ListedTransaction, 'id' | 'about'>> & {
+  readonly id: TransactionId
+  readonly details?: string
+}
+
+/** A recent transaction, whose outcome is always known. */
+export type ReportedTransaction = KnownTransaction & Pick<ListedTransaction, 'outcome' | 'about'>
+
+/**
  * Lists the recent transactions, newest first. Examples and decisions add what the list of the clients lacks, such as a
  * rare abort among frequent ones.
  */
 export function listReported(
   { activity, atMs }: Pick<Observation, 'activity' | 'atMs'>,
   decided: readonly Omit<ListedTransaction, 'participants'>[] = [],
-): readonly (ListedTransaction & { readonly details?: string })[] {
+): readonly ReportedTransaction[] {
   const { transactions = [], examples = [] } = activity ?? {}
-  const aborts = examples.map((example) => ({ ...example, outcome: 'aborted' as const, atMs: atMs - example.ageMs }))
-  const rows = [...transactions]
+  const aborts = examples.map((example) => ({ ...example, outcome: 'aborted' as const }))
+  const rows: (ReportedTransaction & { readonly ageMs?: number })[] = [...transactions]
   // With a kept id, one attempt may abort and a later one commit.
   for (const other of [...aborts, ...decided])
-    if (!rows.some(({ id, outcome }) => id === other.id && outcome === other.outcome))
-      rows.push({ ...other, participants: [] })
-  rows.sort((one, other) => other.atMs - one.atMs)
+    if (!rows.some(({ id, outcome }) => id === other.id && outcome === other.outcome)) rows.push(other)
+  // An example has only the age of its report, which is good enough for the order.
+  const orderOf = (row: (typeof rows)[number]): number => row.atMs ?? atMs - (row.ageMs ?? 0)
+  rows.sort((one, other) => orderOf(other) - orderOf(one))
   return rows.map((row) => {
     const { code = '', detail } = examples.find((each) => each.id === row.id && each.code === row.code) ?? {}
     // Only the messages of databases are shown, because others may contain values.
@@ -37,13 +52,28 @@ export function listReported(
   })
 }
 
+/** The services that are known to have taken part. The calling service comes first. */
+export function servicesIn({ id, participants = [], participant }: KnownTransaction): readonly string[] {
+  return [...new Set<string>([ownerOf(id), ...participants, ...(participant ? [participant] : [])])]
+}
+
+/** Lists the services of a transaction from the position `from` on, and says if the list may be incomplete. */
+export function describeServices(transaction: KnownTransaction, from = 0): string {
+  const names = servicesIn(transaction).slice(from).join(', ')
+  if ((transaction.participants?.length ?? Infinity) < maxListedParticipants) return names || '–'
+  return names === '' ? 'Unknown' : `${names} (others unknown)`
+}
+
 /** Turns the codes of an abort into a sentence about its cause, and one about the most likely remedy. */
-export function explainAbort(transaction: Omit<ListedTransaction, 'about' | 'atMs' | 'participants'>): Explanation {
+export function explainAbort(transaction: KnownTransaction): Explanation {
   const { id, code = '', hint, participant, operation, errorName = 'an error' } = transaction
   const service = participant ?? ownerOf(id)
   // The names of reserved operations, such as `(http)`, mean nothing to a user.
   const called = operation === undefined || operation.startsWith('(') ? service : `${service}.${operation}`
   const readLog = `Look for the error in the log of ${service}.`
+  // The sentence for the code alone would name another cause than the one that was shown before.
+  if (hint === undefined && transaction.participants === undefined && mayHaveHint(code))
+    return ['The exact cause is unknown, because only the code is still stored.', readLog]
   const retry = "Keep transactions short, and run them with `retry: 'contention'`."
   const status = /^http-(\d+)$/.exec(code)?.[1]
   if (status !== undefined) return [`${service} responded with ${status} ${STATUS_CODES[status] ?? '(an error)'}.`]

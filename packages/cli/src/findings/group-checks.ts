@@ -1,6 +1,7 @@
 import type { StatusReport } from '@verdict/protocol'
 import type { Examination } from './check.ts'
 import { count, type Finding, list } from './finding.ts'
+import { givenName } from './network.ts'
 import { leaderReport, type Observation } from './observation.ts'
 
 /** NATS' own default is 1 MiB, of which the headers of a message take some bytes. */
@@ -87,7 +88,7 @@ export function checkVersions(examination: Examination): readonly Finding[] | un
   if (reports.length === 0) return undefined
   const { instances = [] } = examination
   const runs = [
-    ...reports.map(({ replica, version }) => ({ name: replica, version })),
+    ...reports.map(({ replica, version }) => ({ name: givenName(examination, replica), version })),
     ...instances.map(({ participant, version }) => ({ name: participant as string, version })),
   ]
   const [newest = ''] = [...new Set(runs.map(({ version }) => version))].toSorted((one, other) =>
@@ -128,7 +129,9 @@ function formatFinding(reports: readonly StatusReport[]): readonly Finding[] {
 
 /** The clocks of the replicas agree. */
 export function checkClocks({ replicas }: Examination): readonly Finding[] | undefined {
-  const clocks = replicas.flatMap(({ replica, clock }) => (clock === undefined ? [] : [{ replica, ...clock }]))
+  const clocks = replicas.flatMap(({ replica, clock }) =>
+    clock === undefined ? [] : [{ replica: givenName({ replicas }, replica), ...clock }],
+  )
   if (clocks.length === 0) return undefined
   const middle = clocks.toSorted((one, other) => one.aheadMs - other.aheadMs)[Math.floor((clocks.length - 1) / 2)]
   return clocks.flatMap(({ replica, aheadMs, uncertainMs }) => {
@@ -148,18 +151,19 @@ export function checkDisks(examination: Examination): readonly Finding[] | undef
   const reports = reportsOf(examination).filter(({ disk, flushMs }) => disk !== undefined || flushMs !== undefined)
   if (reports.length === 0) return undefined
   return reports.flatMap(({ replica, disk, flushMs = 0 }) => {
+    const name = givenName(examination, replica)
     const { freeBytes, totalBytes } = disk ?? { freeBytes: Infinity, totalBytes: Infinity }
     return [
       ...finding(freeBytes < minFreeBytes || freeBytes / totalBytes < minFreeShare, {
         key: `disk ${replica}`,
         level: freeBytes < minFreeBytes ? 'act' : 'wait',
-        summary: `The disk of ${replica} has ${(freeBytes / 1e9).toFixed(1)} GB free of ${(totalBytes / 1e9).toFixed(1)} GB. When the disk is full, ${replica} stops.`,
+        summary: `The disk of ${name} has ${(freeBytes / 1e9).toFixed(1)} GB free of ${(totalBytes / 1e9).toFixed(1)} GB. When the disk is full, ${name} stops.`,
         action: 'Free up space, or enlarge the disk.',
       }),
       ...finding(flushMs > maxFlushMs, {
         key: `flush ${replica}`,
         level: 'wait',
-        summary: `A flush to the disk of ${replica} takes ${Math.round(flushMs)} ms. Commits wait until a majority of the replicas have flushed.`,
+        summary: `A flush to the disk of ${name} takes ${Math.round(flushMs)} ms. Commits wait until a majority of the replicas have flushed.`,
         action: 'Check what else writes to this disk, or use a faster disk.',
       }),
     ]

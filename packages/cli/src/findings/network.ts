@@ -38,10 +38,8 @@ export interface Network {
 export function networkOf(observed: Observation): Network {
   const { replicas } = observed
   const reported = replicas.flatMap(({ report }) => report?.server ?? [])
-  const names = [...new Set(reported.flatMap((links) => [links, ...links.peers]).map(({ name }) => name))]
-  const serverOf = (id: string): string => names.find((name) => hasName(id, name)) ?? nameOf(id)
   const members = reported.length === 0 ? [] : replicas
-  const servers = [...Map.groupBy(members, ({ replica }) => serverOf(replica))]
+  const servers = [...Map.groupBy(members, ({ replica }) => serverOf(replicas, replica))]
     .map(([name, own]) => ({
       name,
       replicas: own.map(({ replica }) => replica),
@@ -60,7 +58,19 @@ export function networkOf(observed: Observation): Network {
     }),
   )
   const leader = leaderReport(observed)?.replica
-  return { servers, cuts, leader: leader && serverOf(leader) }
+  return { servers, cuts, leader: leader && serverOf(replicas, leader) }
+}
+
+/** The id of a replica has only the end of a long name, so the names that the servers report come first. */
+function serverOf(replicas: Observation['replicas'], id: string): string {
+  const servers = replicas.flatMap(({ report }) => (report?.server ? [report.server, ...report.server.peers] : []))
+  return servers.find(({ name }) => hasName(id, name))?.name ?? nameOf(id)
+}
+
+/** The name that the operator gave to a replica, or its id while another member has the same name. */
+export function givenName({ replicas }: Pick<Observation, 'replicas'>, id: string): string {
+  const name = serverOf(replicas, id)
+  return replicas.some(({ replica }) => replica !== id && hasName(replica, name)) ? id : name
 }
 
 function silenceOf(links: ServerLinks | undefined, peer: string): number | undefined {

@@ -57,6 +57,7 @@ export interface ObservedCalls {
     readonly operation: string
     readonly state: 'waiting' | 'failed'
     readonly reason: string | null
+    readonly operatorNote?: string | null
   }[]
 }
 

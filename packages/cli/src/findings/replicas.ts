@@ -1,7 +1,7 @@
 import type { StatusReport } from '@verdict/protocol'
 import { nameOf } from '@verdict/server'
 import { type Finding, gracePeriodMs, list, manualFinishWarning, type SuggestedCommand } from './finding.ts'
-import { cutFrom, networkOf } from './network.ts'
+import { cutFrom, givenName, networkOf } from './network.ts'
 import type { Observation, ObservedReplica } from './observation.ts'
 import { isLeftOver } from './tolerance.ts'
 
@@ -12,14 +12,16 @@ const ifMostAreLost =
   'Use `verdict group restore` only if the disks of a majority of the replicas are permanently lost. See docs/operate/backup-and-restore.md.'
 
 /** No replica leads: too few reply, or they are electing. */
-export function leaderless({ replicas, leaderlessMs }: Observation): Finding {
+export function leaderless(observed: Observation): Finding {
+  const { replicas, leaderlessMs } = observed
   const voters = replicas.filter(({ isLearner }) => !isLearner)
   const silent = voters.filter(({ report }) => report === undefined)
   const missing = Math.floor(voters.length / 2) + 1 - (voters.length - silent.length)
   // The first ones that failed did not stop the group.
   const lostMs = silent.map(({ silentMs }) => silentMs ?? Infinity).toSorted((one, other) => one - other)[missing - 1]
   if (lostMs === undefined || lostMs < gracePeriodMs) return withoutLeader(voters, leaderlessMs)
-  const [first] = silent
+  const names = silent.map(({ replica }) => givenName(observed, replica))
+  const [first] = names
   return {
     key: 'leaderless',
     level: 'act',
@@ -28,11 +30,8 @@ export function leaderless({ replicas, leaderlessMs }: Observation): Finding {
     data: 'Safe. Transactions that were reported as committed stay committed.',
     blocked: blockedWithoutLeader,
     recovery: `Once ${describeMissing(missing, silent.length)}, a leader is elected within a second and transactions continue.`,
-    action: `Start ${list(
-      silent.map(({ replica }) => replica),
-      missing === silent.length ? 'and' : 'or',
-    )}.`,
-    ...(first && { command: startReplica(first.replica, deploymentOf(voters), ifMostAreLost) }),
+    action: `Start ${list(names, missing === silent.length ? 'and' : 'or')}.`,
+    ...(first && { command: startReplica(first, deploymentOf(voters), ifMostAreLost) }),
     warning: `${manualFinishWarning} Do not create a new group either.`,
     manual: 'docs/operate/runbooks/no-leader.md',
   }
@@ -68,15 +67,19 @@ function withoutLeader(voters: readonly ObservedReplica[], leaderlessMs = 0): Fi
     ...(leaderlessMs > 0 && { sinceMs: leaderlessMs }),
     blocked: blockedWithoutLeader,
     recovery: 'Once a majority of the replicas can reach each other over NATS, they elect a leader within a second.',
-    ...readinessAdvice(lacking ?? voters[0]),
+    ...readinessAdvice(voters, lacking ?? voters[0]),
     warning: manualFinishWarning,
     manual: 'docs/operate/runbooks/no-leader.md',
   }
 }
 
 /** A replica that runs lacks a permission of NATS, or a connection. It reports the permission itself. */
-function readinessAdvice(replica: ObservedReplica | undefined): Pick<Finding, 'quote' | 'action' | 'command'> {
-  const { replica: name = 'a replica', report } = replica ?? {}
+function readinessAdvice(
+  replicas: readonly ObservedReplica[],
+  replica: ObservedReplica | undefined,
+): Pick<Finding, 'quote' | 'action' | 'command'> {
+  const { replica: id = 'a replica', report } = replica ?? {}
+  const name = givenName({ replicas }, id)
   if (report?.lacking !== undefined)
     return {
       quote: { by: name, text: report.lacking },
@@ -120,29 +123,33 @@ export function silentReplicas(observed: Observation, leader: StatusReport): rea
       : 'None. If one more replica fails, transactions across several services cannot commit.'
   const apart = replicasBehindCuts(observed)
   const isUnexplained = ({ replica }: { readonly replica: string }): boolean => !apart.includes(replica)
+  const name = (replica: string): string => givenName(observed, replica)
   return [
     ...down.filter(isUnexplained).map((each) => {
-      const finding = silentReplica(each, blocked, deploymentOf(replicas))
+      const finding = silentReplica(each, blocked, observed)
       return !each.isLearner && isLeftOver(observed, each.replica) ? asLeftOver(finding, each.replica) : finding
     }),
     ...cutOff.filter(isUnexplained).map(({ replica, silentMs }) => ({
       key: `cut off ${replica}`,
       level: 'act' as const,
-      summary: `${leader.replica} receives no messages from ${replica}, although that replica is running. The group works without it.`,
+      summary: `${name(leader.replica)} receives no messages from ${name(replica)}, although that replica is running. The group works without it.`,
       sinceMs: silentMs,
       data: 'Safe.',
       blocked,
-      recovery: `Once its messages reach ${leader.replica} again, ${replica} catches up.`,
-      ...readinessAdvice(replicas.find((each) => each.replica === replica)),
+      recovery: `Once its messages reach ${name(leader.replica)} again, ${name(replica)} catches up.`,
+      ...readinessAdvice(
+        replicas,
+        replicas.find((each) => each.replica === replica),
+      ),
     })),
     ...refused.map((each) => ({
       key: `permissions ${each.replica}`,
       level: 'act' as const,
-      summary: `${each.replica} lacks a NATS permission.`,
+      summary: `${name(each.replica)} lacks a NATS permission.`,
       data: 'Safe.',
-      blocked: `Transactions that need this permission are blocked${each.replica === leader.replica ? '' : `, once ${each.replica} leads`}.`,
+      blocked: `Transactions that need this permission are blocked${each.replica === leader.replica ? '' : `, once ${name(each.replica)} leads`}.`,
       recovery: 'None.',
-      ...readinessAdvice(each),
+      ...readinessAdvice(replicas, each),
     })),
   ]
 }
@@ -174,8 +181,8 @@ export function downReplicas(observed: Observation): readonly Finding[] {
     .servers.filter(({ isRunning }) => !isRunning)
     .flatMap(({ replicas }) => observed.replicas.filter(({ replica }) => replicas.includes(replica)))
     .map((each) => ({
-      ...silentReplica({ ...each, farewell: undefined }, blockedWithoutLeader, deploymentOf(observed.replicas)),
-      summary: `${each.replica} does not answer.`,
+      ...silentReplica({ ...each, farewell: undefined }, blockedWithoutLeader, observed),
+      summary: `${givenName(observed, each.replica)} does not answer.`,
     }))
 }
 
@@ -194,31 +201,33 @@ const lostStores: ReadonlySet<string | undefined> = new Set(['damaged', 'outdate
 function silentReplica(
   { replica, isLearner, silentMs, why, farewell }: ObservedReplica & { readonly farewell: string | undefined },
   blocked: string,
-  deployment: Deployment,
+  observed: Observation,
 ): Finding {
+  const name = givenName(observed, replica)
+  const deployment = deploymentOf(observed.replicas)
   if (why !== undefined)
     return {
       key: `unreadable ${replica}`,
       level: 'act',
-      summary: `The answer of ${replica} cannot be read.`,
+      summary: `The answer of ${name} cannot be read.`,
       quote: { by: 'verdict', text: why },
       data: 'Unknown for this replica.',
       blocked: 'None, as long as the other replicas work.',
       recovery: 'None.',
-      action: `Check which release ${replica} runs, and use the same release of this tool.`,
+      action: `Check which release ${name} runs, and use the same release of this tool.`,
     }
   const common = {
     key: `silent ${replica}`,
     level: 'wait' as const,
     ...(silentMs !== undefined && { sinceMs: silentMs }),
     data: 'Safe.',
-    recovery: `Once ${replica} is back, it catches up.`,
+    recovery: `Once ${name} is back, it catches up.`,
     action: deployment.isServer
-      ? `If ${replica} is running, check its disk and the network to its machine, including the MTU. Otherwise start it.`
-      : `Start ${replica}.`,
+      ? `If ${name} is running, check its disk and the network to its machine, including the MTU. Otherwise start it.`
+      : `Start ${name}.`,
     manual: 'docs/operate/runbooks/replica-silent.md',
     command: startReplica(
-      replica,
+      name,
       deployment,
       deployment.isServer
         ? 'If its disk is permanently lost, start it with an empty volume, and it joins the group again.'
@@ -229,12 +238,12 @@ function silentReplica(
     return {
       ...common,
       level: 'act',
-      summary: `${replica} has stopped: its store has lost data. The group works without it.`,
+      summary: `${name} has stopped: its store has lost data. The group works without it.`,
       blocked,
       recovery: 'None.',
       ...(deployment.isServer
         ? {
-            action: `Move the content of its volume to another place. Then start the server ${nameOf(replica)} with the empty volume.`,
+            action: `Move the content of its volume to another place. Then start the server ${name} with the empty volume.`,
           }
         : {
             action: 'Replace it with a new replica on an empty disk:',
@@ -242,7 +251,7 @@ function silentReplica(
               text: `verdict group add ${nameOf(replica)} --help`,
               effect: 'Changes nothing. Explains how to add the replica that will replace the lost one.',
             },
-            warning: `Do not restart ${replica} on this store or on an empty store.`,
+            warning: `Do not restart ${name} on this store or on an empty store.`,
           }),
     }
   if (farewell !== undefined) {
@@ -253,19 +262,19 @@ function silentReplica(
     return {
       ...common,
       level: 'act',
-      summary: `${replica} has stopped: ${reason}. The group works without it.`,
+      summary: `${name} has stopped: ${reason}. The group works without it.`,
       blocked,
-      action: `${action} Then start ${replica}.`,
+      action: `${action} Then start ${name}.`,
     }
   }
   return isLearner
     ? {
         ...common,
-        summary: `${replica} does not answer. It has no vote yet.`,
+        summary: `${name} does not answer. It has no vote yet.`,
         blocked: 'None.',
-        action: `Start ${replica}. If you no longer need it, run \`verdict group remove ${replica}\`.`,
+        action: `Start ${name}. If you no longer need it, run \`verdict group remove ${replica}\`.`,
       }
-    : { ...common, summary: `${replica} does not answer. The group works without it.`, blocked }
+    : { ...common, summary: `${name} does not answer. The group works without it.`, blocked }
 }
 
 /** How the replicas are run. */

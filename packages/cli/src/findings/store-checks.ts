@@ -92,7 +92,7 @@ export function lateCalls(instances: readonly RunningInstance[]): readonly Findi
       found.set(`failed ${participant}`, {
         key: `failed calls ${participant}`,
         level: 'act',
-        summary: `${participant}: ${count(failed, 'deferred call')} ${failed === 1 ? 'has' : 'have'} failed permanently.`,
+        summary: `${participant}: ${count(failed, 'deferred call')} ${failed === 1 ? 'has failed permanently or was' : 'have failed permanently or were'} stopped.`,
         action,
       })
     const isUrgent = dueForMs > urgentCallMs

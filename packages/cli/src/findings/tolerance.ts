@@ -2,7 +2,7 @@
 import { describeAge } from '@verdict/admin'
 import { hasName, stalledMsOf } from '@verdict/server'
 import { count, type Finding, list } from './finding.ts'
-import { canLead, type Network, networkOf } from './network.ts'
+import { canLead, givenName, type Network, networkOf } from './network.ts'
 import { leaderReport, type Observation, type ObservedReplica } from './observation.ts'
 
 /** How many failures of replicas a group survives. */
@@ -99,7 +99,7 @@ export function describeTolerance(observed: Observation): string | undefined {
 function remedies(observed: Observation): readonly string[] {
   const missing = missingVoters(observed)
   const leftOver = missing.filter((replica) => isLeftOver(observed, replica))
-  const absent = missing.filter((replica) => !leftOver.includes(replica))
+  const absent = missing.filter((replica) => !leftOver.includes(replica)).map((id) => givenName(observed, id))
   const voteless = serversWithoutVote(observed)
   // Without a list of peers, only an even number of votes suggests a replacement under a new name.
   const mayBeReplaced = plannedServers(observed).length === 0 && votersOf(observed).length % 2 === 0
@@ -137,16 +137,17 @@ export function stalledDisks(observed: Observation): readonly Finding[] {
   return observed.replicas.flatMap(({ replica, report }): Finding | [] => {
     const sinceMs = report && stalledMsOf(report)
     if (sinceMs === undefined) return []
+    const name = givenName(observed, replica)
     return {
       key: `stalled disk ${replica}`,
       level: 'act',
-      summary: `The disk of ${replica} has not finished a write for ${describeAge(sinceMs)}.`,
+      summary: `The disk of ${name} has not finished a write for ${describeAge(sinceMs)}.`,
       sinceMs,
       data: 'Safe.',
       blocked: hasMajority ? 'A majority can still write.' : 'Transactions across several services cannot commit.',
       showsImpact: true,
-      recovery: `Once its disk responds, ${replica} catches up.`,
-      action: `Check the volume of ${replica} and the kernel log of its machine. Do not stop another replica meanwhile.`,
+      recovery: `Once its disk responds, ${name} catches up.`,
+      action: `Check the volume of ${name} and the kernel log of its machine. Do not stop another replica meanwhile.`,
       manual: 'docs/operate/runbooks/replica-silent.md',
     }
   })

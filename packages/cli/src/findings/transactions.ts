@@ -370,12 +370,25 @@ export function unknownCalls({ calls = [] }: Observation): readonly Finding[] {
   )
 }
 
-/** Services with deferred calls that have failed for good. */
+/** Services with deferred calls that have failed for good, or that an operator has stopped. */
 export function failedCalls(observed: Observation): readonly Finding[] {
   return callsOf(observed).flatMap(({ participant, failed, calls: listed }) => {
     if (failed === 0) return []
     const isOne = failed === 1
-    const first = listed.find(({ state }) => state === 'failed')
+    const ended = listed.filter(({ state }) => state === 'failed')
+    const stopped = ended.filter(({ operatorNote }) => operatorNote).length
+    const first = ended.find(({ operatorNote }) => !operatorNote) ?? ended[0]
+    const [have, were] = isOne ? ['has', 'was'] : ['have', 'were']
+    // A service counts its stopped calls as failed, so only a list tells them apart.
+    const hasOnlyFailed = stopped === 0 && ended.length === failed
+    const fate =
+      stopped === failed
+        ? `${were} stopped by an operator`
+        : `${have} failed permanently${hasOnlyFailed ? '' : ` or ${were} stopped`}`
+    const advice =
+      stopped === failed
+        ? 'Check whether the call took effect in the external system. Then discard it, undo it, or retry:'
+        : 'Fix the cause, and check whether the call took effect in the external system. Then retry:'
     const only = isOne && first ? { key: first.key } : ({ state: 'failed' } as const)
     const about = { kind: 'calls', name: participant, only } as const
     return {
@@ -384,9 +397,9 @@ export function failedCalls(observed: Observation): readonly Finding[] {
       replaces: `failed calls ${participant}`,
       level: 'act',
       summary: isOne
-        ? `A deferred call from ${participant} has failed permanently${first === undefined ? '' : `: ${first.operation}`}.`
-        : `${count(failed, 'deferred call')} from ${participant} have failed permanently.`,
-      ...(first?.reason && { quote: { by: first.operation, text: first.reason } }),
+        ? `A deferred call from ${participant} ${fate}${first === undefined ? '' : `: ${first.operation}`}.`
+        : `${count(failed, 'deferred call')} from ${participant} ${fate}.`,
+      ...(first?.reason && { quote: { by: first.operatorNote ? 'operator' : first.operation, text: first.reason } }),
       data:
         `The databases are safe: ${isOne ? 'its transaction stays' : 'their transactions stay'} committed. ` +
         'An attempt may have taken effect in an external system, for example by charging a card.',
@@ -394,7 +407,7 @@ export function failedCalls(observed: Observation): readonly Finding[] {
       recovery: `None. ${isOne ? 'The call is' : 'The calls are'} not retried automatically.`,
       ...(first === undefined
         ? {
-            action: 'Find the cause before you retry:',
+            action: "Read the errors and the operators' notes before you retry:",
             command: {
               text: `verdict call list ${participant}`,
               effect: 'Changes nothing. Lists the calls with their errors.',
@@ -402,7 +415,7 @@ export function failedCalls(observed: Observation): readonly Finding[] {
             },
           }
         : {
-            action: 'Fix the cause, and check whether the call took effect in the external system. Then retry:',
+            action: advice,
             command: {
               text: `verdict call retry ${participant} ${isOne ? first.key : '--failed'}`,
               effect: 'Retries now with the same key, which external systems can use to detect a duplicate.',

@@ -26,6 +26,17 @@ export function idInText(text: string): TransactionId | undefined {
   return undefined
 }
 
+/** The end of an id, as lists show it. It is long enough for a search. */
+export function shortId(id: string): string {
+  return `…${id.slice(-8)}`
+}
+
+/** Removes what is pasted with a label or a short id: spaces, invisible characters, quotes and a leading ellipsis. */
+export function searchText(typed: string): string {
+  const bare = typed.replaceAll(/^[\s\p{Cf}\p{Quotation_Mark}`]+|[\s\p{Cf}\p{Quotation_Mark}`]+$/gu, '')
+  return bare.replace(/^(…|\.{3})\s*(?=\S)/, '')
+}
+
 /**
  * What follows the id in the key of a call: its number, its hash if an operation has deferred it, or the time of a
  * schedule. Then come the services that have passed it on.

@@ -12,7 +12,7 @@ import {
   type Reason,
   type RetriedCalls,
 } from '@verdict/protocol'
-import { shareReport, statesOf } from '@verdict/protocol/internal'
+import { reasonFields, shareReport, statesOf, withLastError } from '@verdict/protocol/internal'
 import { type CallRow, type CallStatus, type Calls, withoutArguments } from './job-rows.ts'
 
 // How an operator lists, finds, retries, stops and discards jobs in stores that select them in memory.
@@ -22,19 +22,18 @@ export function foundCall(key: CallKey, row: CallRow): FoundCall {
   const { state, tries, forgiven, begun, reason, trace, undo } = row
   const last = { key, tries: begun ? tries : tries + 1, forgiven, isCounted: begun, hasFailed: state === 'failed' }
   return {
-    ...shownCall(key, row, reason?.message),
+    ...shownCall(key, row),
     state,
     last,
-    ...(reason && { code: reason.code }),
+    ...reasonFields(reason),
     ...(trace && { trace }),
     ...(undo && { undo: new Uint8Array(undo) as Payload }),
   }
 }
 
-function shownCall(key: CallKey, call: CallStatus, reason: string | undefined): Omit<ListedCall, 'state'> {
+function shownCall(key: CallKey, call: CallStatus): Omit<ListedCall, 'state'> {
   const { tries, forgiven, dueMs, group } = call
-  const fields = { key, operation: shownOperation(call), tries: tries - forgiven, due: new Date(dueMs), group }
-  return { ...fields, ...(reason !== undefined && { reason }) }
+  return { key, operation: shownOperation(call), tries: tries - forgiven, due: new Date(dueMs), group }
 }
 
 /** The operation, with the participant before it if that is another one. */
@@ -43,7 +42,7 @@ function shownOperation({ called, operation }: CallStatus): string {
 }
 
 function listedCall(key: CallKey, call: CallStatus, reason: Reason | undefined): MatchingCall {
-  const summary = shownCall(key, call, reason?.message.slice(0, maxReportedReason))
+  const summary = { ...shownCall(key, call), ...reasonFields(reason, maxReportedReason) }
   const { state, begun, called } = call
   return { ...summary, state, ...(begun && { isBegun: true }), ...(called !== undefined && { called }) }
 }
@@ -131,16 +130,26 @@ export function pageOfCalls(
 }
 
 /** How a row changes when an operator stops its job. Undefined if the job is not waiting. */
-export function stopRow({ state, dueMs }: CallRow, reason: Reason, nowMs: number): Partial<CallRow> | undefined {
+export function stopRow(
+  { state, dueMs, reason: old }: CallRow,
+  note: Reason,
+  nowMs: number,
+): Partial<CallRow> | undefined {
   if (state !== 'waiting') return undefined
-  return { state: 'failed', begun: false, reason, dueMs: Math.min(dueMs, nowMs) }
+  return {
+    state: 'failed',
+    begun: false,
+    reason: withLastError(note, reasonFields(old)),
+    dueMs: Math.min(dueMs, nowMs),
+  }
 }
 
 /**
  * How a row changes when an operator discards its job. Undefined if the job may still run, or if nothing is left to
  * delete.
  */
-export function discardRow({ state, input }: CallRow, reason: Reason): Partial<CallRow> | undefined {
+export function discardRow({ state, input, reason: old }: CallRow, note: Reason): Partial<CallRow> | undefined {
   if (state === 'discarded') return input.length > 0 ? withoutArguments : undefined
+  const reason = withLastError(note, reasonFields(old))
   return state === 'failed' ? { ...withoutArguments, state: 'discarded', reason } : undefined
 }

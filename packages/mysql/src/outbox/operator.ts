@@ -11,8 +11,9 @@ import {
   type ParticipantName,
   type Reason,
   type RetriedCalls,
+  reasonCodes,
 } from '@verdict/protocol'
-import { type OtherCalls, shareReport, statesOf } from '@verdict/protocol/internal'
+import { type OtherCalls, reasonFields, type StoredReason, shareReport, statesOf } from '@verdict/protocol/internal'
 import { type CallRow, foundCall, type StoreRequest, storableReason } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { rowsByKey, type SqlPart } from '../journal/rows-by-key.ts'
@@ -41,12 +42,11 @@ function shownOperation(participant: ParticipantName, { called, operation }: Lis
   return called === participant ? operation : `${called}.${operation}`
 }
 
-function fieldOf(reason: string | null, field: 'code' | 'message'): string | null {
-  return reason === null ? null : (JSON.parse(reason) as Reason)[field]
+function reasonOf({ reason }: ListedRow): StoredReason | null {
+  return reason === null ? null : (JSON.parse(reason) as StoredReason)
 }
 
 function listedCall(participant: ParticipantName, row: ListedRow): MatchingCall {
-  const reason = fieldOf(row.reason, 'message')?.slice(0, maxReportedReason)
   return {
     key: row.key,
     operation: shownOperation(participant, row),
@@ -56,7 +56,7 @@ function listedCall(participant: ParticipantName, row: ListedRow): MatchingCall 
     due: new Date(row.dueMs),
     ...(row.begun === 1 && { isBegun: true }),
     ...(row.called !== participant && { called: row.called }),
-    ...(reason !== undefined && { reason }),
+    ...reasonFields(reasonOf(row), maxReportedReason),
   }
 }
 
@@ -102,8 +102,7 @@ export const findCall: StoreRequest<Connection, 'find'> = async (connection, par
     operation: shownOperation(participant, row),
     due: new Date(dueMs),
     begun: row.begun === 1,
-    reason: fieldOf(row.reason, 'message'),
-    code: fieldOf(row.reason, 'code'),
+    reason: reasonOf(row),
     trace: readTrace(row.trace),
   })
 }
@@ -180,10 +179,14 @@ async function changeFree(
   return free
 }
 
+/** The operator's reason, as `withLastError` completes it. A merge leaves out a field that is null. */
+const note = `json_merge_patch(convert(? using utf8mb4), json_object('lastError', json_extract(reason,
+  if(json_unquote(json_extract(reason, '$.code')) = '${reasonCodes.operatorAborted}', '$.lastError', '$.message'))))`
+
 export const stopCalls: StoreRequest<Connection, 'stop'> = (connection, participant, keys, reason) =>
   connection.transaction(() =>
     changeFree(connection, participant, keys, `state = 'waiting'`, {
-      text: `state = 'failed', begun = false, reason = ?, due = least(due, ${now})`,
+      text: `state = 'failed', begun = false, reason = ${note}, due = least(due, ${now})`,
       values: [Buffer.from(storableReason(reason))],
     }),
   )
@@ -196,7 +199,7 @@ export const discardCalls: StoreRequest<Connection, 'discard'> = (connection, pa
       values: [],
     })),
     ...(await changeFree(connection, participant, keys, `state = 'failed'`, {
-      text: `${erase}, state = 'discarded', reason = ?`,
+      text: `${erase}, state = 'discarded', reason = ${note}`,
       values: [Buffer.from(storableReason(reason))],
     })),
   ])

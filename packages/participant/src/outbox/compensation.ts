@@ -7,7 +7,14 @@ import {
   type Reason,
   reasonCodes,
 } from '@verdict/protocol'
-import { decodeUndoNote, deferrerOf, encodeCallRefusal, transactionOfCall, undoKey } from '@verdict/protocol/internal'
+import {
+  decodeUndoNote,
+  deferrerOf,
+  encodeCallRefusal,
+  transactionOfCall,
+  undoKey,
+  withLastError,
+} from '@verdict/protocol/internal'
 import type { CallTry, DeferredCallStore, FoundCall, NewCall } from '../contract/deferred-call-store.ts'
 import type { OpenOptions } from '../contract/open-options.ts'
 import { Refusal } from '../contract/refusal.ts'
@@ -135,7 +142,7 @@ export async function endJob(
     how === 'undone'
       ? await beginCompensation(context, store, group, found, end, reason)
       : await store.settle(last, {
-          reason,
+          reason: withLastError(reason, found),
           ...(how === 'stopped' ? { state: 'failed', isStopped: true } : { state: how }),
         })
   // The event is the only lasting record, because the rows of the job and of its compensation are deleted.

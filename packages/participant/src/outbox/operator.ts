@@ -28,12 +28,14 @@ export async function answerCallsRequest(
   const store = jobStore(context)
   const retried = retry && (await store.retry(retry, group))
   const found = show && (await store.find(show))
+  const shown = found && describeJob(context.participant, found)
   const report = await store.list(group)
+  const calls = report.calls.map((call) => withNotes(context, group, call))
   return {
     ...report,
-    calls: report.calls.map((call) => withNotes(context, group, call)),
+    calls: whileTheyFit(calls, shown),
     ...(retried !== undefined && { retried }),
-    ...(found && { shown: describeJob(context.participant, found) }),
+    ...(shown && { shown }),
   }
 }
 
@@ -59,9 +61,9 @@ async function readPage(context: Context, group: GroupId, search: CallSearch): P
 /** Bytes of a page besides its calls. */
 const frameBytes = 1_024
 
-/** The first calls that fit into one reply. Long reasons make a page shorter. */
-function whileTheyFit(calls: readonly MatchingCall[]): readonly MatchingCall[] {
-  let bytes = frameBytes
+/** The first calls that fit into one reply, beside the call that is shown. Long reasons make a page shorter. */
+function whileTheyFit<Call extends MatchingCall>(calls: readonly Call[], shown?: ShownCall): readonly Call[] {
+  let bytes = frameBytes + encodePayload(shown, 'A deferred call').length
   const end = calls.findIndex((call) => {
     bytes += encodePayload(call, 'A deferred call').length
     return bytes > maxPayloadBytes
@@ -96,7 +98,7 @@ function withNotes<Call extends MatchingCall>({ operations, facts }: Context, gr
 
 /** A call as an operator sees it. */
 export function describeJob(participant: ParticipantName, found: FoundCall): ShownCall {
-  const { last, code: _, trace, undo, ...call } = found
+  const { last, trace, undo, ...call } = found
   const { refusal } = decodeUndoNote(undo)
   return {
     ...call,

@@ -35,6 +35,11 @@ export function abortHintOf(code: string, message: string): AbortHint | undefine
   return hints.find(({ codes, pattern }) => codes.includes(code) && pattern.test(message))?.hint
 }
 
+/** Whether a code has several causes, which a hint tells apart. */
+export function mayHaveHint(code: string): boolean {
+  return hints.some(({ codes }) => codes.includes(code))
+}
+
 /** Removes the text that a trigger or a stored function has raised, because it may contain values of rows. */
 export function withoutRaisedText(message: string): string {
   return message.replace(raisedText, ': a trigger or function raised an error, whose text is not shown.')

@@ -8,6 +8,7 @@ import {
   groupOf,
   maxReportedCalls,
   participantName,
+  reasonCodes,
 } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import { first, opened, rule } from './deferred-call-rules.ts'
@@ -145,6 +146,20 @@ export const bulkCallRules: readonly Rule[] = [
       const states = await Promise.all([1, 2, 3, 4].map(async (n) => (await calls.find(key(n)))?.state))
       assert.deepEqual(states, ['discarded', 'waiting', 'failed', 'failed'])
       assert.equal((await calls.find(key(1)))?.reason, 'bob')
+    },
+  ),
+  bulkRule(
+    'a batch keeps the last error of each call beside the note',
+    [{}, {}],
+    async ({ calls, bulk, group, key }) => {
+      const error = { code: 'operation-failed', message: 'SMTP "451" für zoë', retryable: true }
+      assert.ok(await calls.settle(first(key(1)), { state: 'waiting', pauseMs: dayMs, reason: error }))
+      if ((await bulk.search({}, group, 1))[0]?.code === undefined) return // listing the code is optional
+      for (const how of ['stop', 'discard'] as const) {
+        await bulk[how]([key(1), key(2)], { code: reasonCodes.operatorAborted, message: how, retryable: false })
+        const [failed, untried] = await Promise.all([calls.find(key(1)), calls.find(key(2))])
+        assert.deepEqual([failed?.reason, failed?.lastError, untried?.lastError], [how, error.message, undefined])
+      }
     },
   ),
   bulkRule(
