@@ -9,7 +9,6 @@ import {
   maxReportedCalls,
   maxReportedReason,
   type ParticipantName,
-  type Reason,
   type RetriedCalls,
   reasonCodes,
 } from '@verdict/protocol'
