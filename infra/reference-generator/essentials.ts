@@ -31,7 +31,7 @@ export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
   IdempotencyOptions: ['idempotencyKey', 'fingerprint'],
   DeferredCallOptions: ['concurrency', 'budgetMs', 'attempts'],
   PostgresOptions: ['db', 'pool', 'connectionString', 'capacity'],
-  MysqlOptions: ['db', 'pool', 'uri', 'capacity'],
+  MysqlOptions: ['pool', 'uri', 'capacity'],
   Rehearsal: ['reset', 'run', 'check', 'repeat'],
   CrashTest: ['define', 'call', 'reset', 'state'],
 }
@@ -43,3 +43,23 @@ export const omittedOptions: Readonly<Record<string, readonly string[]>> = {
   PostgresOptions: [...addressOptions, 'strict'],
   MysqlOptions: [...addressOptions, 'strict'],
 }
+
+/** Metrics for a first dashboard. telemetry.json describes all of them. */
+export const essentialMetrics: readonly string[] = [
+  'rpc.client.call.duration',
+  'verdict.client.overloads',
+  'verdict.client.results',
+  'verdict.client.transaction.duration',
+  'verdict.coordinator.hazards.open',
+  'verdict.coordinator.in_doubt.age',
+  'verdict.limit.refusals',
+  'verdict.participant.branches',
+  'verdict.participant.calls.due.age',
+  'verdict.participant.calls.failed',
+  'verdict.participant.deadlocks',
+  'verdict.participant.in_doubt.age',
+  'verdict.raft.flush.duration',
+  'verdict.raft.leading',
+  'verdict.server.backup.age',
+  'verdict.warnings',
+]

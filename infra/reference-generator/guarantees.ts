@@ -68,28 +68,21 @@ const guarantees: readonly Guarantee[] = [
 /** What each resource promises, and how the conformance suite tests that. */
 export function writeGuarantees(): string {
   const resources = Object.entries(testedResources) as [keyof typeof testedResources, TestedResource][]
-  const rows = guarantees.map(({ text, title, except }) => [
-    text,
-    ...resources.map(([name, resource]) =>
-      [howTested(title, resource), except?.[name]].filter((part) => part !== undefined).join('; '),
-    ),
-  ])
-  const counts = resources.map(([, { lacks }]) =>
-    String(resourceRules.filter(({ needs }) => needs === undefined || lacks[needs] === undefined).length),
-  )
-  return table(
-    ['', ...resources.map(([, { title }]) => title)],
-    [...rows, ['Rules that the conformance suite tests', ...counts]],
-  )
-}
-
-function howTested(title: string, { lacks, run, crash, failover, lostReply }: TestedResource): string {
-  const rule = resourceRules.find((one) => one.sentence === title)
-  if (rule === undefined) throw new Error(`the conformance suite has no rule "${title}"`)
-  const { needs } = rule
-  const missing = needs && lacks[needs]
-  if (missing !== undefined) return missing
-  if (needs === 'failover') return failover
-  if (needs === 'losePrepareAnswer') return lostReply
-  return title.includes('crash') ? crash : run
+  const items = guarantees.map(({ text, title, except }) => {
+    const rule = resourceRules.find((one) => one.sentence === title)
+    if (rule === undefined) throw new Error(`the conformance suite has no rule "${title}"`)
+    const exceptions = resources.flatMap(([name, resource]) => {
+      const exception = (rule.needs && resource.lacks[rule.needs]) ?? except?.[name]
+      return exception === undefined ? [] : [{ exception, title: resource.title }]
+    })
+    const notes = [...Map.groupBy(exceptions, ({ exception }) => exception)].map(
+      ([exception, all]) => ` (${all.map((one) => one.title).join(', ')}: ${exception})`,
+    )
+    return `- ${text}${notes.join('')}.`
+  })
+  const rows = resources.map(([, { title, crash, lostReply, failover, lacks }]) => {
+    const rules = resourceRules.filter(({ needs }) => needs === undefined || lacks[needs] === undefined)
+    return [title, crash, lostReply, failover, String(rules.length)]
+  })
+  return `${items.join('\n')}\n\n${table(['Database', 'Crash', 'Lost reply', 'Failover', 'Rules'], rows)}`
 }

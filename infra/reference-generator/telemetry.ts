@@ -2,6 +2,7 @@ import { metrics } from '@verdict/protocol/telemetry'
 import { metrics as logMetrics } from '../../packages/raft/src/telemetry/names.ts'
 import emitted from '../../test/processes/telemetry/emitted.json' with { type: 'json' }
 import type { Declarations, Declared } from './declarations.ts'
+import { essentialMetrics } from './essentials.ts'
 import { code, table } from './markdown.ts'
 import { spanLinks } from './span-links.ts'
 
@@ -76,7 +77,9 @@ function describeMetrics(): readonly Metric[] {
 }
 
 export function writeMetrics(): string {
-  const rows = describeMetrics().map(({ name, description }) => [code(name), description])
+  const essential = describeMetrics().filter(({ name }) => essentialMetrics.includes(name))
+  if (essential.length !== essentialMetrics.length) throw new Error('essentialMetrics names a metric that is gone')
+  const rows = essential.map(({ name, description }) => [code(name), description])
   return table(['Metric', 'What it measures'], rows)
 }
 

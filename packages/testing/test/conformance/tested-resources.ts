@@ -6,8 +6,6 @@ import type { Rule } from '../../src/conformance/rule.ts'
 /** A resource that the suite runs against, in the words of the table in README.md. */
 export interface TestedResource {
   readonly title: string
-  /** How a rule is tested. */
-  readonly run: string
   /** How a rule about a crash, a lost reply or a failover is tested. */
   readonly crash: string
   readonly lostReply: string
@@ -16,7 +14,7 @@ export interface TestedResource {
   readonly lacks: Readonly<Partial<Record<Capability, string>>>
 }
 
-const server = { run: 'tested', crash: 'server killed', lostReply: 'connection cut' }
+const server = { crash: 'server killed', lostReply: 'connection cut' }
 
 const mysql = {
   ...server,
@@ -30,7 +28,6 @@ export const testedResources = {
   mariadb: { ...mysql, title: 'MariaDB' },
   lmdb: {
     title: 'LMDB',
-    run: 'tested',
     crash: 'file copied while in use',
     lostReply: '',
     failover: '',
@@ -45,7 +42,6 @@ export const testedResources = {
   },
   simulated: {
     title: 'in memory, for tests',
-    run: 'simulated',
     crash: 'simulated',
     lostReply: 'simulated',
     failover: 'simulated',
