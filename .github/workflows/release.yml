@@ -1,5 +1,19 @@
-# Publishes the package and the image from a tag such as v0.13.0. docs/internals/releasing.md says what to set up once.
-# npm trusts this workflow by the name of its file and by its environment, so do not rename them.
+# Publishes the package and the image from a tag such as v0.13.0. It needs no npm token, because npm trusts this workflow
+# by the name of its file and by its environment, so do not rename them. Set this up once:
+# 1. Add `repository`, `homepage` and `bugs` to package.json. Write `repository.url` as
+#    git+https://github.com/OWNER/REPOSITORY.git, in the same case as on GitHub.
+# 2. Enable private vulnerability reporting, to which SECURITY.md refers.
+# 3. Create the GitHub environment `release`, restricted to tags. Set the variable IMAGE to the image's name, with the
+#    registry's host and without a tag. Put the account that pushes it into the variable IMAGE_USER, and its token into
+#    the secret IMAGE_TOKEN.
+# 4. Only an existing package can have a trusted publisher. Create it from an empty folder, using an account with
+#    two-factor authentication:
+#      echo '{ "name": "verdict", "version": "0.0.0" }' > package.json && npm login && npm publish
+# 5. In the package's settings on npm, add GitHub Actions as its trusted publisher, with the owner, the repository, the
+#    workflow release.yml, the environment `release` and the action `npm publish`. If the job `publish` fails with
+#    ENEEDAUTH or E404, correct these values and repeat it.
+# 6. Push the first tag. After the workflow succeeds, choose "Require two-factor authentication and disallow tokens" on
+#    npm, and run `npm deprecate verdict@0.0.0 'This version is empty.'`.
 name: Release
 
 on:
