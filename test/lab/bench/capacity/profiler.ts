@@ -1,4 +1,5 @@
-// Preloaded into the servers for --profile. A line of input with a file name starts a CPU profile, and the next ends it.
+// Preloaded into the servers for --profile. A line of input with a file name starts a CPU profile, and the next line
+// ends it.
 import { writeFileSync } from 'node:fs'
 import { Session } from 'node:inspector/promises'
 import { createInterface } from 'node:readline'

@@ -30,7 +30,7 @@ export async function takeTurn(system: System, inFlight: number, ms: number, att
   const roles = await system.roles()
   const counts = { decisions: 0, failed: 0 }
   const latenciesUs = createHistogram()
-  // The decisions that end after the turn count too, or a slow system would be judged only by its fastest ones.
+  // The decisions that end after the turn count too, or a slow system would show only its fastest ones.
   const decide: Write = (whenAnswered) => {
     const beganMs = performance.now()
     system.decide((isDone) => {
