@@ -26,7 +26,7 @@ export function callsOf({ facts }: Pick<TestDatabase, 'facts'>): DeferredCallSto
 
 /** Commits a branch that defers calls, with the keys that the transaction of a note would give them. */
 export async function keep(
-  { resource }: TestDatabase,
+  { resource }: Pick<TestDatabase, 'resource'>,
   { id }: BranchNote,
   numbers: readonly number[],
   given: Partial<NewCall> = {},
@@ -37,7 +37,7 @@ export async function keep(
   return calls.map(({ key }) => key)
 }
 
-const firstTry = (key: CallKey): CallTry => ({ key, tries: 1, forgiven: 0, isCounted: false })
+export const firstTry = (key: CallKey): CallTry => ({ key, tries: 1, forgiven: 0, isCounted: false })
 const claiming = (group: GroupId) => ({
   groups: [group],
   operations: ['publish'],
@@ -103,6 +103,20 @@ export function describeCalls(kind: 'MySQL' | 'MariaDB', start: () => Promise<Te
       const claim = () => callsOf(own).claim(claiming(groupOf(note.id)))
       const claimed = await Promise.all(Array.from({ length: 8 }, claim))
       expect(new Set(claimed.map((one) => one?.key))).toEqual(new Set([...stored, undefined]))
+    })
+
+    test('claims of new calls that share a statement each get their own call, unless it is locked or begun', async () => {
+      await using own = await start()
+      const calls = callsOf(own)
+      const keys = await keep(own, makeNote(), [1, 2, 3, 4])
+      const [locked, begun, ...free] = keys as [CallKey, CallKey, ...CallKey[]]
+      const running = await calls.open(firstTry(locked), options)
+      await calls.claimNew?.(begun, 9_000)
+      const claimed = await Promise.all(keys.map(async (key) => await calls.claimNew?.(key, 9_000)))
+      expect(claimed).toEqual([undefined, undefined, ...free.map((key) => ({ ...firstTry(key), isCounted: true }))])
+      await running?.rollback()
+      const [rows] = await own.pool.query('select tries from verdict_call order by call_key')
+      expect(rows).toEqual([0, 1, 1, 1].map((tries) => ({ tries })))
     })
 
     test.runIf(kind === 'MariaDB')(

@@ -1,4 +1,4 @@
-import { participantName } from '@verdict/protocol'
+import { type CallKey, participantName } from '@verdict/protocol'
 import { Connection as Client } from 'mysql2'
 import { type Connection, createConnection, createPool, type PoolOptions } from 'mysql2/promise'
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -9,6 +9,7 @@ import { Wire } from '../../postgres/test/wire.ts'
 import type { BranchSession } from '../src/branch/session.ts'
 import { Connection as OwnConnection } from '../src/connection/connection.ts'
 import { mysql } from '../src/index.ts'
+import { callsOf, firstTry, keep } from './call-rules.ts'
 import { FaultySockets, faults } from './faulty-sockets.ts'
 
 const participant = participantName('grouped')
@@ -61,7 +62,7 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
         await resource.stop()
         await pool.end()
       })
-      await resource.start({ participant })
+      const facts = await resource.start({ participant })
       /** Runs a branch up to its vote. */
       async function vote(text = write) {
         const note = makeNote()
@@ -84,7 +85,18 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
         await branch.session.sql.query(write)
         return { note, connection, kind: (await branch.commit({ ...note, rowAlways: false })).kind }
       }
-      return { sockets, pool, resource, vote, commit, commitAlone }
+      /** Stores a job, and returns its key. */
+      async function defer(): Promise<CallKey> {
+        return (await keep({ resource }, makeNote(), [1]))[0] as CallKey
+      }
+      /** Runs a job, and returns the result of its commit with the rows of its statement. */
+      async function runJob(key: CallKey, text?: string, budgetMs = 10_000) {
+        const open = await callsOf({ facts }).open(firstTry(key), { lockTimeoutMs, budgetMs })
+        const { sql } = Object(open).session as { sql: BranchSession }
+        const rows = text && (await sql.query({ sql: text, rowsAsArray: true }))[0]
+        return { kind: (await open?.commit())?.kind, rows }
+      }
+      return { sockets, pool, resource, vote, commit, commitAlone, defer, runJob }
     }
 
     /** Waits for the lock of any branch that is still open. */
@@ -168,6 +180,68 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
         expect([await value(), await prepared()]).toEqual([isWhole ? 1 : 0, []])
       },
     )
+
+    const isStored = async (key: CallKey): Promise<boolean> =>
+      Object((await admin.query('select 1 from verdict_call where call_key = ? for update', [key]))[0]).length === 1
+
+    const ofEmptyJob = [
+      ['set autocommit = 0', 'xa start', kind === 'MariaDB' ? '.*select cast' : 'select cast'],
+      ['.*delete verdict_call'],
+      ['xa end', ...ofCommit],
+    ]
+
+    test('a job without statements needs three round trips, and its session is reset when no job follows', async () => {
+      const { sockets, defer, runJob } = await start()
+      const [first, second] = [await defer(), await defer()]
+      await runJob(first)
+      const sentBefore = sockets.trips.length
+      expect(await runJob(second)).toMatchObject({ kind: 'committed' })
+      await expect.poll(() => sockets.trips.slice(sentBefore)).toEqual([...ofEmptyJob, ofReset].map(beginnings))
+      expect([await isStored(first), await isStored(second)]).toEqual([false, false])
+    })
+
+    test('a job without statements leaves neither its lock nor its timeouts to the next job', async () => {
+      const { sockets, defer, runJob } = await start()
+      const keys = [await defer(), await defer(), await defer(), await defer()] as const
+      await runJob(keys[0])
+      const name = sockets.trips
+        .flat()
+        .findLast((text) => text.startsWith('xa start'))
+        ?.slice('xa start '.length)
+      expect((await runJob(keys[1], `select is_used_lock(${name})`)).rows).toEqual([[null]])
+      await runJob(keys[2], undefined, 2_000)
+      expect((await runJob(keys[3], 'select @@net_read_timeout')).rows).toEqual([[11]])
+    })
+
+    test('a branch that follows a job without statements gets a session that was reset', async () => {
+      const { sockets, defer, runJob, vote } = await start()
+      await runJob(await defer())
+      sockets.trips.length = 0
+      expect((await vote('select v from cell')).kind).toBe('read-only')
+      expect(sockets.trips[0]).toEqual(beginnings(ofReset))
+    })
+
+    test('a job leaves nothing in its session for the next job', async () => {
+      const { defer, runJob } = await start()
+      const [first, second] = [await defer(), await defer()]
+      await runJob(first, 'set @tenant = 7')
+      expect((await runJob(second, 'select @tenant')).rows).toEqual([[null]])
+    })
+
+    test.each(['set autocommit = 0', 'xa start'])('a job keeps its row if %j fails', async (statement) => {
+      const { sockets, defer, runJob } = await start()
+      const key = await defer()
+      sockets.arm(startingWith(statement), 'fails')
+      await expect(runJob(key)).rejects.toThrow()
+      expect([sockets.isArmed, await isStored(key)]).toEqual([false, true])
+    })
+
+    test('a job without statements is not reported as done if its commit fails', async () => {
+      const { sockets, defer, runJob } = await start()
+      const key = await defer()
+      sockets.arm(/^xa end/, 'fails')
+      expect([(await runJob(key)).kind, await isStored(key)]).toEqual(['busy', true])
+    })
 
     test('a one-phase commit takes effect although the reset after it fails', async () => {
       const { sockets, commit, commitAlone } = await start()

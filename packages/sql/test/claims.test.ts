@@ -1,4 +1,5 @@
 import type { CallKey } from '@verdict/protocol'
+import { processClock, sleep } from '@verdict/runtime/internal'
 import { expect, test, vi } from 'vitest'
 import { type ClaimedRow, shareClaims } from '../src/outbox/claims.ts'
 
@@ -40,4 +41,34 @@ test('only a statement that claims nothing is followed by a check for a read-onl
   expect(check).not.toHaveBeenCalled()
   expect(await claim(0)).toBeUndefined()
   expect(check).toHaveBeenCalledOnce()
+})
+
+test('with a wait, the slots of a backlog come to share each statement', async () => {
+  const sizes: number[] = []
+  const claimAll = async (_: string, wanted: readonly number[]): Promise<readonly ClaimedRow[]> => {
+    sizes.push(wanted.length)
+    await sleep(processClock, 50) // the time of a statement, which limits the wait after it
+    return wanted.map(rowOf)
+  }
+  const claim = shareClaims(async () => undefined, claimAll, 60_000)
+  const runSlot = async (n: number): Promise<void> => {
+    for (let job = 0; job < 3; job += 1) {
+      for (let turn = 0; turn < 2 * n; turn += 1) await new Promise(setImmediate)
+      await claim('usual', n)
+    }
+  }
+  await Promise.all([0, 1, 2, 3].map(runSlot))
+  expect(sizes).toEqual([1, 4, 4, 3])
+})
+
+test('with a wait, a claim is still sent if the earlier statement hangs', async () => {
+  const sent = Promise.withResolvers<void>()
+  const claimAll = async (_: string, wanted: readonly number[]): Promise<readonly ClaimedRow[]> => {
+    sent.resolve()
+    return wanted.includes(1) ? await new Promise(() => undefined) : wanted.map(rowOf)
+  }
+  const claim = shareClaims(async () => undefined, claimAll, 10)
+  void claim('usual', 1)
+  await sent.promise
+  expect(await claim('usual', 2)).toMatchObject({ key: '2' })
 })

@@ -84,32 +84,56 @@ export async function claimCalls(
   const candidates = keysOf(await (isInterrupted ? withoutRunningCalls(connection, find) : find()))
   if (candidates.length === 0) return []
   const isDue = { text: `state = 'waiting' and begun = ? and due <= ${now}`, values: [isInterrupted] }
-  return await connection.transaction(async () => {
-    const locked: ClaimedRow[] = []
-    while (locked.length < count && candidates.length > 0)
-      locked.push(...(await lockFreeRows(connection, participant, candidates.splice(0, count - locked.length), isDue)))
-    if (locked.length === 0) return []
+  return await claimFreeRows(connection, participant, candidates, isDue, count, leaseMs)
+}
+
+const setClaimed = `set tries = tries + 1, begun = true, due = ${now} + interval ? microsecond`
+
+/** Claims the first `count` candidates that are not locked and meet the condition. */
+async function claimFreeRows(
+  connection: Connection,
+  participant: ParticipantName,
+  candidates: CallKey[],
+  condition: SqlPart,
+  count: number,
+  leaseMs: number,
+): Promise<readonly ClaimedRow[]> {
+  const locked: ClaimedRow[] = []
+  const lock = async (): Promise<void> => {
+    while (locked.length < count && candidates.length > 0) {
+      const keys = candidates.splice(0, count - locked.length)
+      locked.push(...(await lockFreeRows(connection, participant, keys, condition)))
+    }
+  }
+  await connection.readThenWrite(lock, async () => {
+    if (locked.length === 0) return
     const { text, values } = rowsByKey('verdict_call', participant, keysOf(locked))
-    const change = `tries = tries + 1, begun = true, due = ${now} + interval ? microsecond`
-    await connection.query(`update ${text} set ${change}`, [...values, microseconds(leaseMs)])
-    return locked.map((row) => ({ ...row, tries: row.tries + 1 }))
+    await connection.query(`update ${text} ${setClaimed}`, [...values, microseconds(leaseMs)])
   })
+  return locked.map((row) => ({ ...row, tries: row.tries + 1 }))
 }
 
 export function keysOf(rows: readonly { readonly key: CallKey }[]): CallKey[] {
   return rows.map(({ key }) => key)
 }
 
-/** Claims the first attempt of a call with a single statement, because this runs before almost every call. */
-export const claimNewCall: StoreRequest<Connection, 'claimNew'> = async (connection, participant, key, leaseMs) => {
+const isNew = { text: `called = participant and state = 'waiting' and tries = 0 and begun = false`, values: [] }
+
+/** Claims the first attempts of calls. A single call needs no lock, because the count of changed rows identifies it. */
+export async function claimNewCalls(
+  connection: Connection,
+  participant: ParticipantName,
+  leaseMs: number,
+  keys: readonly CallKey[],
+): Promise<readonly ClaimedRow[]> {
+  if (keys.length > 1) return await claimFreeRows(connection, participant, [...keys], isNew, keys.length, leaseMs)
   const changed = await connection
     .change(
-      `update verdict_call force index (primary) set tries = 1, begun = true, due = ${now} + interval ? microsecond
-        where participant = ? and call_key = ? and called = participant and state = 'waiting' and tries = 0 and begun = false`,
-      [microseconds(leaseMs), participant, key],
+      `update verdict_call force index (primary) ${setClaimed} where participant = ? and call_key = ? and ${isNew.text}`,
+      [microseconds(leaseMs), participant, ...keys],
     )
     .catch(ignoreLockTimeout)
-  return changed === 1 ? { key, tries: 1, forgiven: 0, isCounted: true } : undefined
+  return changed === 1 ? keys.map((key) => ({ key, tries: 1, forgiven: 0 })) : []
 }
 
 function ignoreLockTimeout(error: unknown): undefined {
@@ -192,8 +216,10 @@ export async function deleteCall(
   const lock = `${prefix}${text} for update skip locked`
   const [found] = await connection.query<StoredCall & { readonly group: GroupId }>(lock, values)
   if (found === undefined) return undefined
-  const row = rowsByKey('verdict_call', participant, [of.key])
-  await connection.query(`${prefix}delete verdict_call from ${row.text}`, row.values)
+  await connection.query(
+    `${prefix}delete verdict_call from verdict_call force index (primary) where call_key = ? and participant = ?`,
+    [of.key, participant],
+  )
   return { ...found, ...readCall(found) }
 }
 
