@@ -1,9 +1,14 @@
 import { Duplex } from 'node:stream'
 import { clearTimeout, setImmediate, setTimeout } from './timers.ts'
 
+const ignoreError = (): void => undefined
+
 /**
  * A stream with the members that HTTP clients and servers expect of a socket. It has no connection: its owner
  * implements `write` and pushes the replies.
+ *
+ * Node keeps every writable stream until a full garbage collection. A closed socket must therefore not refer to its
+ * transaction, which V8 would otherwise copy to the old generation.
  */
 export class MemorySocket extends Duplex {
   /**
@@ -23,6 +28,18 @@ export class MemorySocket extends Duplex {
   override destroy(error?: Error): this {
     clearTimeout(this.#timer)
     return super.destroy(error)
+  }
+
+  override emit(event: string | symbol, ...values: unknown[]): boolean {
+    const hasListeners = super.emit(event, ...values)
+    if (event === 'close') this.release()
+    return hasListeners
+  }
+
+  /** Drops all references to the request, once the socket has closed. */
+  protected release(): void {
+    this.#timer = undefined
+    this.removeAllListeners().on('error', ignoreError)
   }
 
   /** Ends the readable side in a later turn of the event loop than its last data, as a network does. */
