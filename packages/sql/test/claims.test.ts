@@ -43,22 +43,23 @@ test('only a statement that claims nothing is followed by a check for a read-onl
   expect(check).toHaveBeenCalledOnce()
 })
 
-test('with a wait, the slots of a backlog come to share each statement', async () => {
-  const sizes: number[] = []
+test('with a wait, claims share the next statement with the slots of the previous one', async () => {
+  const sent = Promise.withResolvers<void>()
+  const statements: (readonly number[])[] = []
   const claimAll = async (_: string, wanted: readonly number[]): Promise<readonly ClaimedRow[]> => {
-    sizes.push(wanted.length)
-    await sleep(processClock, 50) // the time of a statement, which limits the wait after it
+    statements.push(wanted)
+    sent.resolve()
+    if (wanted.includes(1)) await sleep(processClock, 500) // its slot then has a second to come back
     return wanted.map(rowOf)
   }
   const claim = shareClaims(async () => undefined, claimAll, 60_000)
-  const runSlot = async (n: number): Promise<void> => {
-    for (let job = 0; job < 3; job += 1) {
-      for (let turn = 0; turn < 2 * n; turn += 1) await new Promise(setImmediate)
-      await claim('usual', n)
-    }
-  }
-  await Promise.all([0, 1, 2, 3].map(runSlot))
-  expect(sizes).toEqual([1, 4, 4, 3])
+  const first = claim('usual', 1)
+  await sent.promise
+  const second = claim('usual', 2)
+  await first
+  for (let turn = 0; turn < 3; turn += 1) await new Promise(setImmediate)
+  await Promise.all([second, claim('usual', 3)])
+  expect(statements).toEqual([[1], [2, 3]])
 })
 
 test('with a wait, a claim is still sent if the earlier statement hangs', async () => {
