@@ -1,4 +1,6 @@
-/** A service whose deferred calls fail, and the command line. This file also runs on the sources of the last release. */
+/**
+ * A service whose deferred calls fail, and the command line. This file also runs on the sources of the last release.
+ */
 import { type Contract, connect } from '@verdict/client'
 import { lmdb } from '@verdict/lmdb'
 import { mysql } from '@verdict/mysql'
