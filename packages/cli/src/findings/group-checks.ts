@@ -113,7 +113,9 @@ function behind(
   }
 }
 
-/** A group of this format has every feature. A later one only saves work, so keeping the way back open is no problem. */
+/**
+ * A group of this format has every feature. A later one only saves work, so keeping the way back open is no problem.
+ */
 const completeFormat = 4
 
 function formatFinding(reports: readonly StatusReport[]): readonly Finding[] {
