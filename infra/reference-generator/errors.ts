@@ -31,10 +31,9 @@ export function writeErrors(classes: readonly string[], context: Context): strin
 
 /** The same as a short list, for errors whose messages have the remedy and do not link to the page. */
 export function writeErrorList(classes: readonly string[], { page }: Context): string {
-  const items = classes.flatMap((name) => {
-    const kind = classes.length === 1 ? '' : ` (${code(name)})`
-    return codesOfClass(name).map((one) => `- ${code(one.code)}${kind}: ${summary(one.doc.trim(), page)}`)
-  })
+  const items = classes.flatMap((name) =>
+    codesOfClass(name).map((one) => `- ${code(one.code)} (${code(name)}): ${summary(one.doc.trim(), page)}`),
+  )
   return items.join('\n')
 }
 

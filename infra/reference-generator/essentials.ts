@@ -31,17 +31,20 @@ export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
   IdempotencyOptions: ['idempotencyKey', 'fingerprint'],
   DeferredCallOptions: ['concurrency', 'budgetMs', 'attempts'],
   PostgresOptions: ['db', 'pool', 'connectionString', 'capacity'],
-  MysqlOptions: ['pool', 'uri', 'capacity'],
+  MysqlOptions: ['uri', 'capacity', 'allowRepeatableRead'],
   Rehearsal: ['reset', 'run', 'check', 'repeat'],
   CrashTest: ['define', 'call', 'reset', 'state'],
 }
 
 const addressOptions = ['host', 'port', 'user', 'password', 'database', 'ssl']
 
-/** Options that have no row, because they work as in the driver, or have no effect. */
+/** Options that have no row, because the text of their page explains them, or they have no effect. */
 export const omittedOptions: Readonly<Record<string, readonly string[]>> = {
+  ServiceOptions: ['servers', 'credentials', 'tls', 'group', 'namespace'],
   PostgresOptions: [...addressOptions, 'strict'],
-  MysqlOptions: [...addressOptions, 'strict'],
+  MysqlOptions: [...addressOptions, 'strict', 'db', 'pool', 'idleSessionMs', 'durability', 'others'],
+  InProcessOptions: ['group', 'namespace'],
+  CrashTest: ['standIns', 'owner', 'caller', 'metadata', 'accept'],
 }
 
 /** Metrics for a first dashboard. telemetry.json describes all of them. */

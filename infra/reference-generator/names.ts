@@ -90,7 +90,7 @@ function defaultOf({ name, tags, isOptional }: Declared, type: string): string {
 
 /** A sentence with the words that an option accepts, unless its row already names all of them. */
 function otherValues({ type }: Declared, row: string): string {
-  const values = type.split(' | ').filter((value) => /^'[a-z-]+'$/.test(value))
+  const values = type.startsWith("'") ? type.split(' | ').filter((value) => /^'[a-z-]+'$/.test(value)) : []
   return values.every((value) => row.includes(value)) ? '' : ` It accepts ${anyOf.format(values.map(code))}.`
 }
 
