@@ -68,7 +68,7 @@ export function wrapProse(text: string): string {
 }
 
 /** A link from a page to a file of the repository, which may name a heading of it. */
-export function link(text: string, target: string, page: string): string {
+function link(text: string, target: string, page: string): string {
   const [path = '', anchor] = target.split('#')
   const way = path === page ? '' : posix.relative(posix.dirname(page), path)
   return `[${text}](${way}${anchor === undefined ? '' : `#${anchor}`})`
