@@ -18,17 +18,7 @@ export const essentialFunctions: readonly string[] = [
 export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
   ServiceOptions: ['name', 'database', 'http', 'routes', 'callers', 'calls', 'operations', 'migrate'],
   TransactionOptions: ['id', 'budgetMs', 'retry', 'about', 'signal', 'wait'],
-  ParticipantSettings: [
-    'lockTimeoutMs',
-    'idleMs',
-    'drainMs',
-    'callerGoneMs',
-    'maxWaitingForRoom',
-    'callsAtOnce',
-    'totalCallsAtOnce',
-    'callBudgetMs',
-  ],
-  IdempotencyOptions: ['idempotencyKey', 'fingerprint'],
+  ParticipantSettings: ['lockTimeoutMs', 'drainMs', 'callsAtOnce', 'totalCallsAtOnce', 'callBudgetMs'],
   DeferredCallOptions: ['concurrency', 'budgetMs', 'attempts'],
   PostgresOptions: ['db', 'pool', 'connectionString', 'capacity'],
   MysqlOptions: ['uri', 'capacity', 'allowRepeatableRead'],
