@@ -98,7 +98,7 @@ describe('the short form of a commit', () => {
     expect(keysOf(log).filter((key) => !empty.includes(key) && !/^(group|forgotten-commits)\//.test(key))).toEqual([])
   })
 
-  test('changes nothing that a leader can read, whenever the group is raised to it', () => {
+  test('changes nothing that a leader can read, whenever the group is raised to it', async () => {
     const shown = (log: Log): unknown => ({
       records: numbers.map((number) => ({
         ...recordOf(log.space, numbered(number)),
@@ -119,7 +119,7 @@ describe('the short form of a commit', () => {
       { arbitrary: restore, weight: 1 },
     )
     const ending = Array.from({ length: 8 }, (): Command => ({ kind: 'advance', keptEpochs: 1 }))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(any, { maxLength: 60, size: 'max' }), fc.nat(10), (log, raisedAt) => {
         const [old, raised] = [new Log(previousFormat), new Log(previousFormat)]
         for (const [position, command] of [...log, ...ending].entries()) {
