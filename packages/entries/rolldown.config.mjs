@@ -43,6 +43,14 @@ const bundledMsgpackr = {
     if (id !== 'msgpackr') return undefined
     return join(msgpackrHome, /node_modules[\\/]lmdb[\\/]/.test(importer) ? 'node-index.js' : 'index.js')
   },
+  // Its reader in JavaScript would drop a byte-order mark at the start of a long text, which the native reader keeps.
+  transform: {
+    filter: { id: /msgpackr[\\/]unpack\.js$/ },
+    handler: (code) => ({
+      code: code.replace('new TextDecoder()', "new TextDecoder('utf-8', { ignoreBOM: true })"),
+      map: null, // no line moves
+    }),
+  },
 }
 
 /** Lets all code find an SDK that a service has registered through an older copy of the OpenTelemetry API. */

@@ -1,4 +1,4 @@
-import { globSync, readFileSync, statSync } from 'node:fs'
+import { globSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import manifest from 'verdict/package.json' with { type: 'json' }
 import { expect, test } from 'vitest'
@@ -62,6 +62,10 @@ test('the packed file installs with npm, loads little, commits a transaction and
   )
   expect(mebibytesIn(user.path('node_modules/verdict'))).toBeLessThan(8)
   expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
+  const text = `\uFEFF${'Größe;3 €;😀;'.repeat(8)}`
+  expect(await user.run('node', 'text.mjs', text)).toBe(`${text}\n`)
+  rmSync(user.path('node_modules/@msgpackr-extract'), { recursive: true })
+  expect(await user.run('node', 'text.mjs', text), 'a text without the add-on of msgpackr').toBe(`${text}\n`)
   const status = await statusOfNewReplica(user, process.execPath)
   expect(status).toMatchObject({ group: expect.stringContaining('main'), leader: 'n1' })
 }, 600_000)
