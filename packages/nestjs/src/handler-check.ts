@@ -5,6 +5,7 @@ import {
   interceptorsOf,
   isMutation,
   isRoute,
+  isRouteOrResolver,
   isStreaming,
   respondsByItself,
 } from './handler-metadata.ts'
@@ -48,11 +49,13 @@ function faultsInClass(type: Type, isLoaded: IsLoaded): readonly string[] {
   const decorated = decoratedMethodsOf(type)
   if (ofClass.length + decorated.length === 0) return []
   checkRouteKeys()
-  const covered = new MetadataScanner()
-    .getAllMethodNames(type.prototype)
-    .filter((name) => findUse(type, type.prototype[name]))
+  const methods = new MetadataScanner().getAllMethodNames(type.prototype)
+  const covered = methods.filter((name) => findUse(type, type.prototype[name]))
   const names = new Set([...decorated, ...ofClass.flatMap(({ only }) => only ?? []), ...covered])
-  if (names.size === 0) return [`${type.name} has no mutation, and no route that writes. ${useJoin}`]
+  // Some of the controllers or resolvers that share a decorated base class may only read.
+  const isInherited = classOptionsOf(Object.getPrototypeOf(type)).length === ofClass.length
+  const mayOnlyRead = isInherited && methods.some((name) => isRouteOrResolver(type.prototype[name]))
+  if (names.size === 0 && !mayOnlyRead) return [`${type.name} has no mutation, and no route that writes. ${useJoin}`]
   return [...names].flatMap((name) => {
     const fault = faultInHandler(type, name, isLoaded)
     return fault === undefined ? [] : `${type.name}.${String(name)} ${fault}`

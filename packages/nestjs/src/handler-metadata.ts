@@ -20,6 +20,10 @@ export function isRoute(handler: object): boolean {
   return Reflect.hasMetadata(keys.httpMethod, handler)
 }
 
+export function isRouteOrResolver(handler: object): boolean {
+  return isRoute(handler) || Reflect.hasMetadata(keys.resolverType, handler)
+}
+
 export function isMutation(handler: object): boolean {
   return Reflect.getMetadata(keys.resolverType, handler) === 'Mutation'
 }

@@ -44,7 +44,7 @@ export async function runHandler(
   const key = idempotency && (await readKey(idempotency, context))
   const head = context.getType() === 'http' ? new ResponseHead(context.switchToHttp().getResponse()) : undefined
   let attempts = 0
-  let own: Result | undefined
+  let own: { readonly value: unknown; readonly result: Result } | undefined
 
   async function toResult(value: unknown): Promise<Result> {
     if (key === undefined) return { value }
@@ -59,12 +59,13 @@ export async function runHandler(
 
   async function attempt(): Promise<Result> {
     if (attempts++ > 0) head?.reset()
-    own = await toResult(await lastValueFrom(next.handle(), { defaultValue: undefined }))
-    return own
+    const value = await lastValueFrom(next.handle(), { defaultValue: undefined })
+    own = { value, result: await toResult(value) }
+    return own.result
   }
 
   const result = await verdict.join(attempt, { ...options, ...key })
-  if (result === own) return result.value
+  if (result === own?.result) return own.value
   if (result.head) head?.reset({ ...result.head, headers: { ...result.head.headers, 'idempotent-replayed': 'true' } })
   return restoreValue(result)
 }

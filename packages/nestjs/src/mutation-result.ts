@@ -4,8 +4,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isDate, isPromise } from 'node:util/types'
 import type { ExecutionContext } from '@nestjs/common'
+import type { Path } from './cycles.ts'
 import { nameOf } from './request-key.ts'
-import { type Path, replayElsewhere, type StoredValue, setField, storeValue } from './stored-value.ts'
+import { replayElsewhere, type StoredValue, setField, storeGraph } from './stored-value.ts'
 
 /** The members that are used here, of any kind of type. */
 interface GraphQlType {
@@ -45,10 +46,10 @@ const failed = Symbol('failed')
 export async function storeMutation(value: unknown, context: ExecutionContext): Promise<StoredValue> {
   const { returnType, fieldNodes }: Info = context.getArgByIndex(3)
   const comparison = new Comparison(context)
-  const pair = { original: value, replay: replayElsewhere(storeValue(value)), path: [] }
+  const pair = { original: value, replay: replayElsewhere(storeGraph(value)), path: [] }
   await comparison.compare(pair, returnType, fieldNodes)
   // A getter may have added to the value, as a lazy relation does.
-  return { ...storeValue(value), fields: comparison.fields }
+  return { ...storeGraph(value), fields: comparison.fields }
 }
 
 class Comparison {
@@ -119,7 +120,7 @@ class Comparison {
   /** Adds a field to the replay, and returns its copy. */
   #store({ replay, path }: Pair, name: string, value: unknown): unknown {
     if (Object(replay) !== replay) throw this.#refusal(path, 'is stored as its JSON, which has no fields')
-    const stored = storeValue(value)
+    const stored = storeGraph(value)
     const copy = replayElsewhere(stored)
     this.fields.push([[...path, name], stored])
     setField(Object(replay), name, copy)

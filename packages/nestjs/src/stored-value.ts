@@ -3,18 +3,18 @@
 import { hash } from 'node:crypto'
 import { basename } from 'node:path'
 import { decodeStoredValue, encodeStoredValue } from '@verdict/client/internal'
+import { hasCycle, isStoredByFields, type Link, type Path, toTree } from './cycles.ts'
 
 /** Classes that are created for each request would add entries without end. */
 const maxRemembered = 1_000
-
-/** The names of the fields that lead to a part of a value. */
-export type Path = readonly string[]
 
 /** A value with all that its replay needs. It is stored, so it must never change. */
 export interface StoredValue {
   readonly value: unknown
   /** The origin tells classes with one name apart. It is a registry, a file, or a hash of the class's source. */
   readonly classes?: readonly (readonly [Path, name: string, origin: string])[]
+  /** The references that were cut out of a value with cycles. */
+  readonly links?: readonly Link[]
   /** Further fields, such as the results of getters. Each may lie inside an earlier one. */
   readonly fields?: readonly (readonly [Path, StoredValue])[]
 }
@@ -38,34 +38,40 @@ const remembered = new Map<string, Class>()
 
 export function storeValue(value: unknown): StoredValue {
   const classes: [Path, string, string][] = []
-  const parents = new Set<object>()
   function visit(part: unknown, path: Path): void {
-    // An object with `toJSON` may be stored as its JSON, which has other fields.
-    if (!isRecordOrArray(part) || 'toJSON' in part || parents.has(part)) return
+    if (!isStoredByFields(part)) return
     const type = classOf(part)
     if (type !== undefined) classes.push([path, type.name, origins.getOrInsertComputed(type, originOf)])
-    parents.add(part)
     for (const [name, inner] of Object.entries(part)) visit(inner, [...path, name])
-    parents.delete(part)
   }
-  visit(value, [])
+  // The client refuses a cycle, which a route could not send as JSON.
+  if (!hasCycle(value)) visit(value, [])
   return { value, classes }
 }
 
+/** Like `storeValue`, but the value may have cycles. */
+export function storeGraph(value: unknown): StoredValue {
+  if (!hasCycle(value)) return storeValue(value)
+  const { tree, links } = toTree(value)
+  return { ...storeValue(tree), links }
+}
+
 /** Completes a value that the client has decoded. An instance whose class cannot be found keeps only its fields. */
-export function restoreValue({ value, classes = [], fields = [] }: StoredValue): unknown {
+export function restoreValue({ value, classes = [], links = [], fields = [] }: StoredValue): unknown {
   for (const [path, name, origin] of classes) {
     const type = remembered.get(`${name} ${origin}`) ?? findClass(name, origin)
     if (type !== undefined) Object.setPrototypeOf(partAt(value, path), type.prototype)
   }
-  for (const [path, field] of fields) setField(partAt(value, path.slice(0, -1)), path.at(-1) ?? '', restoreValue(field))
+  const setAt = (path: Path, part: unknown): void => setField(partAt(value, path.slice(0, -1)), path.at(-1) ?? '', part)
+  for (const [from, to] of links) setAt(from, partAt(value, to))
+  for (const [path, field] of fields) setAt(path, restoreValue(field))
   return value
 }
 
 /** Returns the replay of a value in a process that has never stored its classes. */
 export function replayElsewhere(stored: StoredValue): unknown {
   const classes = stored.classes?.filter(([, , origin]) => !origin.startsWith(unlisted)) ?? []
-  return restoreValue({ value: decodeStoredValue(encodeStoredValue(stored.value)), classes })
+  return restoreValue({ ...stored, value: decodeStoredValue(encodeStoredValue(stored.value)), classes })
 }
 
 /**
@@ -79,11 +85,6 @@ function partAt(value: unknown, path: Path): object {
   const partOf = (part: object, name: string): object =>
     Object(Object.getOwnPropertyDescriptor(part instanceof Set ? [...part] : part, name)?.value)
   return path.reduce(partOf, Object(value))
-}
-
-/** Built-in objects such as a `Map` are stored in their own way. */
-function isRecordOrArray(part: unknown): part is object {
-  return Array.isArray(part) || Object.prototype.toString.call(part) === '[object Object]'
 }
 
 /** A test runner may have its own `Object`, so a plain object is one whose prototype has no prototype. */

@@ -127,8 +127,10 @@ export function findUse(
   handler: { readonly name: string },
 ): { readonly level: Level; readonly options: Options } | undefined {
   const own: Options | undefined = Reflect.getMetadata(optionsKey, handler)
-  // Compare names, because tracing libraries pass a wrapper of the handler to Nest.
-  const ofClass = classOptionsOf(type).filter(({ only }) => only?.includes(handler.name) ?? isWriting(handler))
+  // A decorator may replace a method with a function of another name. Tracing libraries pass Nest a wrapper of the
+  // method instead, which has its name.
+  const isNamed = (name: string): boolean => type.prototype[name] === handler || name === handler.name
+  const ofClass = classOptionsOf(type).filter(({ only }) => only?.some(isNamed) ?? isWriting(handler))
   if (own === undefined && ofClass.length === 0) return undefined
   return { level: own ? 'method' : 'class', options: Object.assign({}, ...ofClass, own) }
 }

@@ -18,7 +18,7 @@ import { Test } from '@nestjs/testing'
 import { inTransaction } from '@verdict/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { UseTransaction } from '../src/index.ts'
-import { Shop } from './shop.ts'
+import { idempotency, Shop } from './shop.ts'
 
 async function start(metadata: ModuleMetadata): Promise<Shop> {
   const shop = new Shop()
@@ -87,6 +87,21 @@ test.each<[string, () => Type]>([
   ['@Subscription', () => classWith([Subscription(() => String), use], [Resolver()])],
 ])('the start fails for a provider with %s', async (_, define) => {
   await expect(start({ providers: [define()] })).rejects.toThrow(isNoHandler)
+})
+
+test('a controller that only reads may inherit the decorator, but a provider without handlers may not', async () => {
+  const shop = await start({ controllers: [subclassOf(classWith([Get()], [use]))] })
+  expect((await shop.send('/', { method: 'GET' })).body).toEqual([false])
+  await shop.stop()
+  const providers = [class Service extends classWith([], [use]) {}]
+  await expect(start({ providers })).rejects.toThrow('Service has no mutation')
+})
+
+test('the option only finds a method that another decorator has replaced', async () => {
+  const withKey = UseTransaction({ only: ['pay'], idempotency })
+  const shop = await start({ controllers: [classWith([Post(), Timed], [Controller(), withKey, use])] })
+  const [, repeat] = await shop.sendTwice('/')
+  expect(repeat.headers).toHaveProperty('idempotent-replayed')
 })
 
 test('the start fails for a provider from a factory', async () => {

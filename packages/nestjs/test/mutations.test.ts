@@ -197,6 +197,18 @@ test('a repeat has the getters, the private data, the lazy fields and the method
   )
 })
 
+test('a mutation may return entities that refer to each other', async () => {
+  // So many objects have too many paths to follow each one.
+  const all = Array.from({ length: 20 }, (_, id) => Object.assign(new Receipt(), { id }))
+  for (const one of all) one.parts = all.filter((other) => other !== one)
+  result = all[0]
+  const partsOf = (id: number): number[] => [...all.keys()].filter((other) => other !== id)
+  const parts = partsOf(0).map((id) => ({ parts: partsOf(id).map((inner) => ({ text: `Receipt ${inner}` })) }))
+  await expectTwice('mutation { receipt { hidden parts { parts { text } } } }', {
+    receipt: { hidden: 'private', parts },
+  })
+})
+
 test('a repeat may select other fields', async () => {
   result = new Receipt()
   await ask('mutation { receipt { id } }', { key: 'selection' })

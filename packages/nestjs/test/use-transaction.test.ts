@@ -288,6 +288,14 @@ describe.each(['Express', 'Fastify'] as const)('on %s', (platform) => {
     expect([(await shop.send('/keyless')).body, shop.paid()]).toEqual(['receipt', 10])
   })
 
+  test('a value with cycles, which cannot be sent, aborts a transaction with a key', async () => {
+    const all = Array.from({ length: 20 }, () => ({ others: [{}] }))
+    for (const one of all) one.others = [...all]
+    afterPayment.mockReturnValue(all)
+    expect((await shop.send('/payments', { key: newKey() })).status).toBe(500)
+    expect([shop.errors.join(), shop.paid()]).toEqual([expect.stringContaining('contains itself'), 0])
+  })
+
   test('the status of a timeout is not stored for a repeat', async () => {
     const key = newKey()
     afterPayment.mockImplementationOnce(async () => {

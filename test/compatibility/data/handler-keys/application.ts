@@ -48,6 +48,13 @@ class Unlisted {
   }
 }
 
+class Chain {
+  readonly name: string = 'a'
+}
+Field(() => String)(Chain.prototype, 'name')
+Field(() => Chain)(Chain.prototype, 'next')
+ObjectType()(Chain)
+
 /** The names of the handlers that have run. */
 export const runs: string[] = []
 
@@ -73,6 +80,12 @@ class Mutations {
     runs.push('refund')
     return new Unlisted()
   }
+
+  link(): unknown {
+    runs.push('link')
+    const chain = new Chain()
+    return Object.assign(chain, { next: Object.assign(new Chain(), { name: 'b', next: chain }) })
+  }
 }
 Reflect.defineMetadata('design:paramtypes', [String], Mutations.prototype, 'charge')
 Args('card')(Mutations.prototype, 'charge', 0)
@@ -90,6 +103,11 @@ decorate(
   Mutations,
   'refund',
   Mutation(() => Receipt),
+)
+decorate(
+  Mutations,
+  'link',
+  Mutation(() => Chain),
 )
 
 const showPayments = (payments: unknown[]): unknown => payments.map((one) => one instanceof Payment && `${one.cents}`)
@@ -123,6 +141,7 @@ export async function sendRequests(database: object, ...keys: string[]): Promise
       await post(key, '/payments?coupon=1', { cents: 90, sku: 'mug' }),
       await post(key, '/graphql', { query: `mutation { ${charge} refund { __typename } }` }),
       await post(key, '/graphql', { query: 'mutation { refund { number } }' }),
+      await post(key, '/graphql', { query: 'mutation { link { next { name next { name } } } }' }),
     ])
   return replies
 }
@@ -133,4 +152,5 @@ export const responses: unknown = [
   [402, '/payments/1', ['90']],
   [200, null, { data: { first: [{ number: 'R-1' }, { reason: 'No money.' }], refund: { __typename: 'Receipt' } } }],
   [200, null, { data: { refund: { number: 'U-2' } } }],
+  [200, null, { data: { link: { next: { name: 'b', next: { name: 'a' } } } } }],
 ]

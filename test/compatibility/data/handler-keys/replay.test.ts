@@ -21,5 +21,5 @@ test.for(files)('the handlers replay the keys of %s, and store a new key', async
   const database = kind === 'MariaDB' ? mysql({ uri: url }) : postgres({ connectionString: url })
   runs.length = 0
   expect(await sendRequests(database, recordedKey, 'new', 'new')).toEqual([responses, responses, responses])
-  expect(runs).toEqual(['pay', 'charge', 'refund'])
+  expect(runs).toEqual(['pay', 'charge', 'refund', 'link'])
 })
