@@ -134,7 +134,7 @@ const [instance, token] = [makeToken<InstanceId>(new Uint8Array(12)), makeToken<
 const participants = [participantName('payments'), participantName('inventory')]
 
 /** A decision about two branches. */
-export function decision(id: TransactionId, outcome: Decision['outcome']): Decision {
+function decision(id: TransactionId, outcome: Decision['outcome']): Decision {
   // A refusing participant gets no outcome and is not awaited: this load acknowledges no abort.
   const vote = outcome === 'committed' ? 'prepared' : 'refused'
   return {
