@@ -368,6 +368,18 @@ test('facts that the list of recent transactions has lost are shown as unknown',
   expect(await read({ transactions: [{ ...listed, participants }] })).toContain('s7 (others unknown)')
 })
 
+test('the list of unfinished transactions says when it has only some of them', async () => {
+  const read = async (unsettled: number): Promise<string> => {
+    const replicas = situations.well.replicas.map(({ report, ...each }) => ({
+      ...each,
+      ...(report && { report: { ...report, inDoubt, collecting: [], underway: 0, unsettled } }),
+    }))
+    return (await (await browse({}, true, { ...situations.well, replicas })).request('/transaction')).text
+  }
+  expect(await read(inDoubt.length)).not.toContain('waited longest')
+  expect(await read(80)).toContain('waited longest')
+})
+
 test('`txn show` says what is unknown of an abort that only the search has', async () => {
   const matches = [{ ...thrown, outcome: 'aborted', recorded: false, atMs: 1 }] as const
   const found = { kind: 'none', id: once1 } as const

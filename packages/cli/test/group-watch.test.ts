@@ -58,6 +58,23 @@ test('a service that does not report its deferred calls does not delay the obser
   expect(observation.length).toBeGreaterThan(5)
 })
 
+test('slow replies about deferred calls are shown although the calls keep changing', async () => {
+  const replies: (() => void)[] = []
+  const { calls } = situations['a failed call']
+  const { watch, pass } = watchGroup({
+    requestCalls: () => new Promise((resolve) => replies.push(() => resolve(calls))),
+  })
+  const seen: Observation[] = []
+  watch.follow((observed) => seen.push(observed))
+  await pass(2_000)
+  watch.invalidate()
+  await pass(2_000)
+  replies[0]?.()
+  await pass(2_000)
+  expect(seen.at(-1)?.calls).toEqual(calls)
+  expect(replies).toHaveLength(2)
+})
+
 test('deferred calls from before a pause are not shown as current', async () => {
   const replies = [situations['a failed call'].calls]
   const { watch, pass } = watchGroup({ requestCalls: () => new Promise((resolve) => replies.splice(0).map(resolve)) })

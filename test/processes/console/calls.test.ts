@@ -65,6 +65,14 @@ async function handleCalls<Session extends object>(
   const next = /href="([^"]*)">Next page/.exec(first)?.[1]?.replaceAll('&#38;', '&') ?? ''
   expect(new Set([...(await keysOn('calls?name=cards')), ...(await keysOn(next))]).size).toBe(57)
 
+  const ofAll = 'calls?name=cards'
+  const retryAll = formsOf(await read(ofAll))['try-failed']
+  const other = `${ofAll}&key=${receipt.id}.1`
+  const signed = { by: 'alice', because: 'checked' }
+  const discardOther = formsOf(await post(other, { ...formsOf(await read(other))['stop'], ...signed }))['discard']
+  expect(await post(ofAll, retryAll)).toContain('Not done. The number of failed or stopped calls has changed')
+  expect(await post(other, { ...discardOther, ...signed })).toContain('Discarded after')
+
   const ofFailed = `calls?name=cards&key=${failed}`
   const forms = formsOf(await read(ofFailed))
   expect(Object.keys(forms)).toEqual(['try', 'discard'])
@@ -72,7 +80,6 @@ async function handleCalls<Session extends object>(
   await expect.poll(() => ran).toEqual(['visa', 'visa'])
   await expect.poll(() => read(ofFailed)).toContain('Failed after')
   await post(ofFailed, forms['try'])
-  const signed = { by: 'alice', because: 'checked' }
   expect(await post(ofFailed, { ...formsOf(await read(ofFailed))['discard'], ...signed })).toContain('Discarded after')
 
   const ofDelayed = `calls?name=cards&key=${delayed}`
@@ -82,6 +89,11 @@ async function handleCalls<Session extends object>(
   expect(await read('calls?name=cards&state=failed')).toContain('Stopped<small>alice (cli): checked')
   expect(await post(ofDelayed, { ...stopped['undo'], ...signed })).toMatch(/Done\..*no longer stored/s)
   await expect.poll(() => ran).toEqual(['visa', 'visa', 'sorry amex'])
+  await post(`${ofAll}&key=${receipt.id}.2`, {
+    ...formsOf(await read(`${ofAll}&key=${receipt.id}.2`))['stop'],
+    ...signed,
+  })
+  expect(await post(ofAll, formsOf(await read(ofAll))['try-failed'])).toContain('Done. cards: 1 to be retried')
 }
 
 /** Starts a service with one call that fails until the test repairs the mail server, and a console for it. */
@@ -132,6 +144,27 @@ test('a form that is sent after its call has changed does nothing, and says why'
   expect(await post(path, second)).toMatch(/Not done\.[^<]*already been discarded/)
   expect(await post(path, retry)).toMatch(/Not done\.[^<]*no waiting or failed call/)
   expect(await read(path)).toMatch(/Discarded after 1 attempt.*SMTP 451.*alice \(cli\): checked/s)
+})
+
+test('a retry whose form is older than a stop leaves the call stopped', async () => {
+  await using end = new AsyncDisposableStack()
+  const { read, post, path, fill, server } = await failToMail(end, 25)
+  const retry = await fill('try', '')
+  await expect.poll(async () => post(path, await fill('stop', 'bob'))).toContain('Stopped after')
+  server.isDown = false
+  expect(await post(path, retry)).toMatch(/Not done\. The call has changed.*Stopped after.*bob \(cli\): checked/s)
+  expect(server.sent).toBe(0)
+  expect(await post(path, await fill('try', ''))).toContain('Done.')
+  await expect.poll(() => read(path)).toContain('no longer stored')
+})
+
+test('a call is not given up by a form that is older than its last attempt', async () => {
+  await using end = new AsyncDisposableStack()
+  const { read, post, path, fill } = await failToMail(end, 1)
+  const discard = await fill('discard', 'alice')
+  expect(await post(path, await fill('try', ''))).toContain('Done.')
+  await expect.poll(() => read(path)).toContain('Failed after')
+  expect(await post(path, discard)).toMatch(/Not done\. The call has changed.*Failed after/s)
 })
 
 test('a call that succeeds after a retry is no longer stored, and an older form does not change that', async () => {

@@ -7,6 +7,7 @@ import { count } from '../findings/finding.ts'
 import { callsOf, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
 import type { Offer } from './actions.ts'
+import { versionOfCall, versionOfList } from './changed-calls.ts'
 import { amount, time, writeFacts, writeFilter, writePager, writeTable } from './elements.ts'
 import { pathOf, writeText } from './page.ts'
 import { reasonOf } from './run-command.ts'
@@ -70,7 +71,8 @@ async function viewList(name: string, { run, group, query }: SubjectOptions): Pr
 ${rows.length > 0 && writeTable(titles, rows)}`
   // The command ignores the filter, so it is offered only where the list has all failed calls.
   const hasAllFailed = !filter.has('operation') && (filter.get('state') ?? 'failed') === 'failed'
-  return { body, offers: failed > 0 && hasAllFailed ? [{ name: 'try-failed' }] : [] }
+  const fields = { seen: versionOfList({ failed }) }
+  return { body, offers: failed > 0 && hasAllFailed ? [{ name: 'try-failed', fields }] : [] }
 }
 
 function writeForms(name: string, filter: URLSearchParams): Markup {
@@ -102,7 +104,12 @@ async function viewCall(name: string, typed: string, { run, group }: SubjectOpti
     failed: undo.length > 0 ? ['try', 'undo', 'discard'] : ['try', 'discard'],
     discarded: [],
   } satisfies Record<CallDetails['state'], readonly Offer['name'][]>
-  return { body: markup`${facts}${back}`, offers: commands[state].map((each) => ({ name: each, fields: { key } })) }
+  // It is safe to stop a call, whatever has happened to it since.
+  const offers = commands[state].map((each) => ({
+    name: each,
+    fields: { key, ...(each !== 'stop' && { seen: versionOfCall(call) }) },
+  }))
+  return { body: markup`${facts}${back}`, offers }
 }
 
 /** An older release or a custom resource replaces the error with an operator's note. */

@@ -55,6 +55,7 @@ export class GroupWatch {
   /** The numbers of failed calls that the services had reported at the last request. */
   #failedCounts = ''
   #callsAtMs = -Infinity
+  #isRequestingCalls = false
   #details: { readonly found: LeaderDetails; readonly atMs: number } | undefined
   #pendingDetails: Promise<LeaderDetails> | undefined
   #last: Observation | undefined
@@ -214,17 +215,22 @@ export class GroupWatch {
    * stays.
    */
   #requestCalls(observed: Observation): void {
+    const { requestCalls } = this.#options
+    if (requestCalls === undefined || this.#isRequestingCalls) return
     const failing = callsOf(observed).filter(({ failed }) => failed > 0)
     const counts = failing.map(({ participant, failed }) => `${participant} ${failed}`).join()
     if (observed.atMs - this.#callsAtMs < callsMs && counts === this.#failedCounts) return
     this.#callsAtMs = observed.atMs
     this.#failedCounts = counts
-    void this.#options.requestCalls?.(failing.map(({ participant }) => participant)).then((replies) => {
-      if (this.#callsAtMs > observed.atMs) return // a newer request has been sent
-      this.#calls = replies.map(({ unknown, ...each }) => {
-        const previous = this.#calls.find(({ participant }) => participant === each.participant)
-        return unknown === undefined ? each : { ...each, ...previous, unknown }
+    this.#isRequestingCalls = true
+    const request = requestCalls(failing.map(({ participant }) => participant))
+    void request
+      .finally(() => (this.#isRequestingCalls = false))
+      .then((replies) => {
+        this.#calls = replies.map(({ unknown, ...each }) => {
+          const previous = this.#calls.find(({ participant }) => participant === each.participant)
+          return unknown === undefined ? each : { ...each, ...previous, unknown }
+        })
       })
-    })
   }
 }

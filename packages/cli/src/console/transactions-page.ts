@@ -86,8 +86,9 @@ function writeUnfinished(observed: Observation): Markup {
     waitingFor.join(', '),
     outcome,
   ])
+  const isPartial = rows.length < (underway ?? 0) + (unsettled ?? 0)
   return markup`<details class="counts"><summary>${amount(underway)} in progress · ${amount(unsettled)} decided, not yet applied everywhere</summary>
-${writeTable(['Age', 'Caller', 'Transaction', 'Waiting for', 'Outcome'], rows)}</details>`
+${writeTable(['Age', 'Caller', 'Transaction', 'Waiting for', 'Outcome'], rows)}${isPartial && markup`<p>Only the transactions that have waited longest are listed.</p>`}</details>`
 }
 
 function linkTo(id: string, text = shortId(id)): Markup {
