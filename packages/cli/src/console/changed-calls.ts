@@ -22,8 +22,9 @@ export async function whyChanged(
   service: string,
   form: URLSearchParams,
 ): Promise<string | undefined> {
-  const [seen, key] = [form.get('seen'), form.get('key')]
+  const seen = form.get('seen')
   if (seen === null) return undefined
+  const key = form.get('key')
   const args = ['--json', `--group=${group}`, '--', service]
   const found = await (key === null ? run('call', 'list', ...args) : run('call', 'show', ...args, key))
   if (found.out === '') return reasonOf(found)
