@@ -21,7 +21,8 @@ const apollo5 = ['@apollo/server@5', '@as-integrations/express5', '@as-integrati
 const versions = [
   { nest: 10, type: 'commonjs', graphQl: 12, others: ['@nestjs/config@3', 'typeorm@0.3', ...apollo4] },
   { nest: 11, type: 'commonjs', graphQl: 13, others: ['@nestjs/config@4', 'typeorm@0.3', ...apollo5] },
-  { nest: 12, type: 'module', graphQl: 14, others: ['@nestjs/config@12', 'typeorm@1', ...apollo5] },
+  // On Fastify, @nestjs/apollo 14.3.0 calls a method that @nestjs/graphql 14.2 lacks.
+  { nest: 12, type: 'module', graphQl: '14.2', others: ['@nestjs/config@12', 'typeorm@1', ...apollo5] },
 ]
 
 let packed: ReturnType<typeof packVerdict>
