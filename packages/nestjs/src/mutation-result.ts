@@ -90,7 +90,8 @@ class Comparison {
   }
 
   async #compareObject(pair: Pair, type: GraphQlType | undefined, selections: readonly Selection[]): Promise<void> {
-    const [original, replay]: [object, object] = [Object(pair.original), Object(pair.replay)]
+    const original: object = Object(pair.original)
+    const replay: object = Object(pair.replay)
     const selected = Map.groupBy(this.#fieldsIn(selections), ({ name }) => name?.value)
     // The fields of an object with `toJSON` are stored as that method shows them.
     const isJson = 'toJSON' in original
