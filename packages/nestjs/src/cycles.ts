@@ -1,5 +1,5 @@
-// Entities often refer to each other, as an order and its lines do. GraphQL follows only the selected fields, so a
-// mutation may return such a value, but the client can store only a tree.
+// Entities often refer to each other, as an order and its lines do. GraphQL and serializers follow only some
+// fields, so a handler may return such a value, but the client can store only a tree.
 
 /** The names of the fields that lead to a part of a value. */
 export type Path = readonly string[]

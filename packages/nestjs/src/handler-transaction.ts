@@ -6,7 +6,7 @@ import type { TransactionOptions, Verdict } from '@verdict/client'
 import { lastValueFrom } from 'rxjs'
 import { storeMutation } from './mutation-result.ts'
 import { type Idempotency, nameOf, readKey } from './request-key.ts'
-import { restoreValue, type StoredValue, storeValue } from './stored-value.ts'
+import { restoreValue, type StoredValue, storeGraph } from './stored-value.ts'
 
 /** What the responses of Express and Fastify have in common. */
 interface Response {
@@ -54,7 +54,9 @@ export async function runHandler(
     // The response now has the status and the headers of an error, which a repeat must not get.
     if (subscriber.closed || head.isSent)
       throw new Error(`The response of ${nameOf(context)} was sent before the handler had returned.`)
-    return { ...storeValue(value), head: head.changes() }
+    // A serializer may hide a cycle among instances. The client refuses one in plain data, which cannot be sent.
+    const stored = storeGraph(value)
+    return { ...(stored.links && !stored.classes?.length ? { value } : stored), head: head.changes() }
   }
 
   async function attempt(): Promise<Result> {

@@ -16,7 +16,7 @@ interface Fields {
 
 /** A request with whatever guards have added to it. Annotate the parameter of `scope` to use your own type instead. */
 export type GuardedRequest = Fields & {
-  readonly user: Fields & { readonly id: string }
+  readonly user: string & Fields & { readonly id: string } // some guards set the id itself
   readonly headers: Fields
   readonly params: Fields
 }

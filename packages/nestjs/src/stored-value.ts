@@ -44,7 +44,7 @@ export function storeValue(value: unknown): StoredValue {
     if (type !== undefined) classes.push([path, type.name, origins.getOrInsertComputed(type, originOf)])
     for (const [name, inner] of Object.entries(part)) visit(inner, [...path, name])
   }
-  // The client refuses a cycle, which a route could not send as JSON.
+  // The client refuses a cycle.
   if (!hasCycle(value)) visit(value, [])
   return { value, classes }
 }

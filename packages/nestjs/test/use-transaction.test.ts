@@ -296,6 +296,14 @@ describe.each(['Express', 'Fastify'] as const)('on %s', (platform) => {
     expect([shop.errors.join(), shop.paid()]).toEqual([expect.stringContaining('contains itself'), 0])
   })
 
+  test('instances may refer to each other, if an interceptor hides that', async () => {
+    const page = new Page([1, 2])
+    afterPayment.mockReturnValue(Object.assign(page, { next: { previous: page } }))
+    const key = newKey()
+    const bodies = [(await shop.send('/payments', { key })).body, (await shop.send('/payments', { key })).body]
+    expect([bodies, shop.paid()]).toEqual([[{ data: [1, 2] }, { data: [1, 2] }], 10])
+  })
+
   test('the status of a timeout is not stored for a repeat', async () => {
     const key = newKey()
     afterPayment.mockImplementationOnce(async () => {
