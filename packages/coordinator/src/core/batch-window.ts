@@ -27,8 +27,12 @@ export class BatchWindow {
     this.#expected.delete(id)
   }
 
-  /** Notes that a commit needs no more votes. That may open or close the window, but never extends it. */
-  collected(id: TransactionId, nowMs: number): void {
+  /**
+   * Notes that a commit needs no more votes. That may open or close the window, but never extends it.
+   * @param isBacklogged further requests of its owner are waiting. Their votes have usually arrived already, so they
+   *   would never be expected, and a busy leader would write the smallest batches.
+   */
+  collected(id: TransactionId, nowMs: number, isBacklogged = false): void {
     const { maxBatchMs, minBatchOthers, batchOverdueFactor } = this.#limits
     const votesMs = nowMs - (this.#expected.get(id) ?? nowMs)
     this.forget(id)
@@ -36,8 +40,8 @@ export class BatchWindow {
       if (nowMs - sinceMs <= batchOverdueFactor * Math.max(votesMs, maxBatchMs)) break
       this.forget(other)
     }
-    const openMs = Math.min(votesMs, maxBatchMs)
-    if (this.#expected.size >= minBatchOthers && openMs > 0) this.#closesAtMs ??= nowMs + openMs
+    const openMs = isBacklogged ? maxBatchMs : Math.min(votesMs, maxBatchMs)
+    if ((isBacklogged || this.#expected.size >= minBatchOthers) && openMs > 0) this.#closesAtMs ??= nowMs + openMs
     else if (this.#expected.size === 0) this.close()
   }
 
