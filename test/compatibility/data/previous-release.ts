@@ -1,6 +1,6 @@
 /**
- * A replica and the service `old` in one process. `mixed-group.test.ts` runs this file on the sources of the previous
- * release.
+ * A replica and the service `old` in one process. `mixed-group.slow.test.ts` runs this file on the sources of the
+ * previous release.
  */
 import { makeManifest } from '@verdict/coordinator'
 import type { ReplicaId } from '@verdict/raft'
