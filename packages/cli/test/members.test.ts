@@ -205,5 +205,5 @@ test('verdict status lists replicas that joined later, and omits removed replica
   const group = groupWith({ silent: ['n2'], joined: [] }, report)
   const { out } = await group.run('status')
   expect(out).toMatch(/^n1 +leader .*\nn3 +follower .*\nn2-3bcdfgh +no answer/m)
-  expect(out).not.toMatch(/^n2 /m)
+  expect(out).not.toMatch(/^n2 {2,}/m) // no row of the table
 })
