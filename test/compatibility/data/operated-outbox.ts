@@ -64,14 +64,14 @@ export async function operateOutbox(servers: string, end: AsyncDisposableStack):
       return `${receipt.id}.1`
     },
     async run(...args) {
-      let out = ''
+      const printed: string[] = []
       await runProgram([...args, '--json'], '1.2.3', {
-        terminal: { out: (text) => void (out += text), err() {}, paint: (_, text) => text },
+        terminal: { out: (text) => void printed.push(text), err() {}, paint: (_, text) => text },
         wallMs: () => Date.now(),
         random: systemRandom,
         withGroupClient: (_, use) => use(new GroupClient(world, namespace(), ownerName('cli'))),
       })
-      return JSON.parse(out || '{}') as Record<string, unknown>
+      return JSON.parse(printed.join('') || '{}') as Record<string, unknown>
     },
   }
 }
