@@ -36,7 +36,7 @@ const unlisted = 'source '
 const origins = new WeakMap<Class, string>()
 const remembered = new Map<string, Class>()
 
-export function storeValue(value: unknown): StoredValue {
+function storeValue(value: unknown): StoredValue {
   const classes: [Path, string, string][] = []
   function visit(part: unknown, path: Path): void {
     if (!isStoredByFields(part)) return
