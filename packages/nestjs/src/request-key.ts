@@ -12,6 +12,8 @@ type Id = string | number | bigint | null | undefined
 /** Fields at any depth. Whether a path leads to an id is checked at the request. */
 interface Fields {
   readonly [name: string]: string & Fields
+  /** The subject of a token. Without this line, it would be the method `sub` of strings. */
+  readonly sub: string & Fields
 }
 
 /** A request with whatever guards have added to it. Annotate the parameter of `scope` to use your own type instead. */

@@ -97,8 +97,10 @@ class Payments {
   @Post('scopes/:kind')
   @UseTransaction({
     idempotency: {
-      scope: async ({ params, user }: { params: { kind: string }; user: string & { id: string; sub?: string } }) =>
-        ({ object: user, empty: '', none: [], part: ['shop', user.sub], list: ['shop', user.id] })[params.kind],
+      scope: async ({ params, user }) =>
+        ({ object: user, empty: '', none: [], part: ['shop', user.sub], list: ['shop', user.id] })[
+          String(params['kind'])
+        ],
     },
   })
   scoped() {
