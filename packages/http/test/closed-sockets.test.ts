@@ -2,6 +2,7 @@
  * Node keeps every writable stream until a full garbage collection, so V8 copies all that a closed socket refers to
  * into its old generation. These tests keep the sockets as Node does, and check what survives with them.
  */
+import { channel } from 'node:diagnostics_channel'
 import http from 'node:http'
 import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
@@ -64,4 +65,12 @@ test('the closed sockets of a request keep neither its transaction, nor its oper
   }
   await expect.poll(findSurvivors).toEqual([])
   expect([resource.value('row'), sockets.length]).toEqual([3, 6])
+
+  // Other code may report a response that has no socket. An error of a subscriber would end the process.
+  const uncaught: unknown[] = []
+  process.setUncaughtExceptionCaptureCallback((error) => void uncaught.push(error))
+  cleanup.defer(() => process.setUncaughtExceptionCaptureCallback(null))
+  channel('http.server.response.finish').publish({ request: {}, response: {} })
+  await setImmediate()
+  expect(uncaught).toEqual([])
 })
