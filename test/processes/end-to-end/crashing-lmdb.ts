@@ -5,20 +5,46 @@ import {
   type RootDatabaseOptions,
   type RootDatabaseOptionsWithPath,
 } from 'lmdb'
+import { RedoLog } from '../../../packages/raft/src/store/lmdb/redo-log.ts'
 import { reach, type Step } from './crash-point.ts'
 
 type Store = RootDatabase<Buffer, Key>
 
-/** Opens a store as lmdb does; its batches can be made to crash before or after their flush. */
+/** A replica flushes small commits to its redo log. Their later copy to the store is not a step of the protocol. */
+const inRedoLog = new WeakSet<Buffer>()
+const append: (this: RedoLog, ...args: Parameters<RedoLog['append']>) => Promise<void> = Reflect.get(
+  RedoLog.prototype,
+  'append',
+)
+RedoLog.prototype.append = async function (puts, isSynchronous) {
+  const steps = new Set(puts.flatMap(({ key, value }) => stepOf(key, value) ?? []))
+  for (const { value } of puts) inRedoLog.add(value)
+  reachAll('before', steps)
+  const flushed = append.call(this, puts, isSynchronous)
+  if (!isSynchronous) await flushed
+  reachAll('after', steps)
+  return flushed
+}
+
+/** Opens a store as lmdb does; its commits can be made to crash before or after their flush. */
 export function open(target: string | RootDatabaseOptionsWithPath, options: RootDatabaseOptions = {}): Store {
   const store = openStore<Buffer, Key>(typeof target === 'string' ? { ...options, path: target } : target)
   const put = store.put.bind(store)
   const remove = store.remove.bind(store)
   const batch = store.batch.bind(store)
+  const transactionSync = store.transactionSync.bind(store)
   let steps: Set<Step> = new Set()
+
+  function collectSteps<T>(mine: Set<Step>, work: () => T): T {
+    steps = mine
+    const result = work()
+    reachAll('before', mine)
+    return result
+  }
+
   const watched = {
     put(key: Key, value: Buffer): Promise<boolean> {
-      const step = stepOf(key, value)
+      const step = inRedoLog.has(value) ? undefined : stepOf(key, value)
       if (step !== undefined) steps.add(step)
       return put(key, value)
     },
@@ -28,17 +54,22 @@ export function open(target: string | RootDatabaseOptionsWithPath, options: Root
     },
     async batch(work: () => void): Promise<boolean> {
       const mine = new Set<Step>()
-      const flushed = batch(() => {
-        steps = mine
-        work()
-        for (const step of mine) reach(`before ${step}`)
-      })
-      const result = await flushed
-      for (const step of mine) reach(`after ${step}`)
+      const result = await batch(() => collectSteps(mine, work))
+      reachAll('after', mine)
+      return result
+    },
+    transactionSync<T>(work: () => T): T {
+      const mine = new Set<Step>()
+      const result = transactionSync(() => collectSteps(mine, work))
+      reachAll('after', mine)
       return result
     },
   }
   return Object.assign(store, watched)
+}
+
+function reachAll(when: 'before' | 'after', steps: ReadonlySet<Step>): void {
+  for (const step of steps) reach(`${when} ${step}`)
 }
 
 /**
