@@ -489,6 +489,13 @@ test('in a bundle, a process restores the classes that it has stored, and no oth
   ])
 })
 
+test('in a bundle, an invalid date of a library replays as null', () => {
+  const start =
+    'Reflect.getMetadata = () => {}; class Day { date = new Date(NaN); toJSON() { return this.date.toJSON() } }'
+  const replay = 'console.log(JSON.stringify(keys.decodeStoredValue(keys.encodeStoredValue({ paidAt: new Day() }))))'
+  expect(runNode('stored-value.ts', `${start}; ${replay}`)).toBe('{"paidAt":null}\n')
+})
+
 test('a release that does not restore classes finds only the JSON of the fields', () => {
   const user = Object.assign(decorated(Exclude()), { id: 7 })
   expect(JSON.stringify(decodePayload(encodeStoredValue(user), 'The value'))).toBe(JSON.stringify(user))

@@ -34,7 +34,9 @@ export function keepsClass(value: object): boolean {
   if (prototypesOf(value).length === 0) return false
   const rules = rulesFor(value)
   if (rules.applyTo(value)) return true
-  return rules.areHidden && (!hasToJson(value) || typeof value.toJSON('') === 'object')
+  if (!rules.areHidden || !hasToJson(value)) return rules.areHidden
+  const json = value.toJSON('')
+  return typeof json === 'object' && json !== null // an invalid date of Day.js or Luxon has the JSON null
 }
 
 /** The prototypes of an object that its replay lacks. A subclass without rules cannot be found by its name. */
