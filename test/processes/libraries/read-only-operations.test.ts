@@ -21,13 +21,15 @@ interface Store {
   readonly add: (id: number, session: LmdbSession) => Promise<unknown>
   /** In a SQL database it writes through a function, so the statement looks like a read. */
   readonly addHidden: (id: number, session: LmdbSession) => Promise<unknown>
+  /** Reads into a variable. */
+  readonly count?: () => Promise<unknown>
   readonly addSerializably?: (id: number) => Promise<unknown>
 }
 
 interface Stock {
   readonly name: string
   readonly operations: Record<
-    'has' | 'lock' | 'add' | 'idle' | 'wrong' | 'hidden' | 'strict',
+    'has' | 'lock' | 'add' | 'idle' | 'count' | 'wrong' | 'hidden' | 'strict',
     OperationContract<number, unknown>
   >
 }
@@ -69,7 +71,9 @@ async function mysqlStore(programs: Parameters<typeof startMysqlDatabase>[0]): P
   await pool.query(
     'create function add_item(id int) returns int deterministic begin insert into item values (id); return 1; end',
   )
-  return sqlStore(pool, async (text) => (await pool.query(text))[0])
+  await pool.query('create procedure count_items(out n int) select count(*) into n from item')
+  const count = () => pool.query('call count_items(@n)').then(() => 'counted')
+  return { ...sqlStore(pool, async (text) => (await pool.query(text))[0]), count }
 }
 
 async function lmdbStore(): Promise<Store> {
@@ -98,7 +102,7 @@ describe.each(Object.entries(stores))('on %s', (kind, createStore) => {
   let lastId = 0
 
   beforeAll(async () => {
-    const { database, has, lock, add, addHidden, addSerializably = add } = await createStore()
+    const { database, has, lock, add, addHidden, count = has, addSerializably = add } = await createStore()
     const declared = (run: Store['add']) => ({ input: z.number(), readOnly: true, run })
     const operations = {
       add,
@@ -106,6 +110,7 @@ describe.each(Object.entries(stores))('on %s', (kind, createStore) => {
       has: declared(has),
       lock: declared(lock),
       idle: declared(async () => 'cached'),
+      count: declared(count),
       wrong: declared(add),
       hidden: declared(addHidden),
     }
@@ -146,6 +151,11 @@ describe.each(Object.entries(stores))('on %s', (kind, createStore) => {
     for (const calls of [['wrong'], ['has', 'hidden']] as const)
       expect(await outcomeOf(calls, options()), calls.join()).toEqual(refused)
     expect(await outcomeOf(['has', 'lock', 'add', 'has'], options())).toEqual(['committed', true])
+  })
+
+  test('a read into a variable is not a write', async () => {
+    expect(await outcomeOf(['count', 'has'])).toEqual(['committed', false])
+    expect(await outcomeOf(['count', 'hidden'])).toEqual(refused)
   })
 
   test('other operations of the branch may write, before and afterwards', async () => {
