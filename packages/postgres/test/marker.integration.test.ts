@@ -144,6 +144,18 @@ test.for(['pg_trigger', 'pg_constraint'])('a role that may not read %s starts, a
   expect(await sql(total)).toEqual([{ total: 900 }])
 })
 
+test('a search of the catalogue may take longer than the statement timeout, which stays', async () => {
+  const { sql, start, hasMarker } = await createDatabase(tables)
+  const run = await start()
+  await sql(triggers)
+  const slow = `create function pg_catalog.strpos(text, text, slow bool default true) returns int
+    language sql as 'select 0 from pg_sleep(0.4)'`
+  await sql(`alter function strpos rename to fast_strpos; ${slow}; create table note (n int default 1)`, 'postgres')
+  const { rows } = await run('set statement_timeout = 300', 'begin', 'select 1', 'commit', 'show statement_timeout')
+  expect(rows).toEqual([{ statement_timeout: '300ms' }])
+  await expect.poll(hasMarker).toBe(true)
+})
+
 describe('the marker does not make a writer of an inner transaction', () => {
   const open = async (text: string) => {
     const { start } = await createDatabase(`${tables + triggers} insert into charge values (1, 1)`)

@@ -97,8 +97,12 @@ export class Catalogue {
   /** Searches, and returns the session's present values of the settings that it finds. */
   async search(connection: Connection): Promise<SettingValues> {
     this.#searchedAtMs = timers.nowMs()
-    const query = () => connection.query<Row>({ name: 'verdict_catalogue', text: selectFindings })
-    const found = await attempt(connection.contain(query))
+    // A search that the service's timeout cancels would be repeated, and cancelled, before every statement.
+    const [, found] = await Promise.all([
+      attempt(connection.script(['savepoint verdict_search', 'set local statement_timeout = 0'])),
+      attempt(connection.query<Row>({ name: 'verdict_catalogue', text: selectFindings })),
+      attempt(connection.script(['rollback to savepoint verdict_search', 'release savepoint verdict_search'])),
+    ])
     const [row] = found instanceof Error ? [] : found.rows
     if (row === undefined) {
       this.#searchedAtMs = this.#foundAtMs // the transaction had failed, or its role may not read the catalogue
