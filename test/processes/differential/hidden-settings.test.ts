@@ -139,6 +139,40 @@ test('a join does not bring back the setting of an earlier join that has ended b
   expect(await readAfter(code)).toEqual([nothing])
 })
 
+const ofAnn = ["set local app.tenant = 'ann'", "select set_config('app.tenant', 'ann', true)", "select enter('ann')"]
+
+test.for(ofAnn)('the end of a join keeps the tenant of a transaction beside it: %s', async (setting) => {
+  const code = async () => {
+    const [hasRead, isSet] = [Promise.withResolvers<unknown>(), Promise.withResolvers<void>()]
+    const join = route.service.join(() =>
+      pool
+        .query(flagged)
+        .then(hasRead.resolve)
+        .then(() => isSet.promise),
+    )
+    await hasRead.promise
+    const client = await pool.connect()
+    for (const text of ['begin', setting]) await client.query(text)
+    isSet.resolve()
+    await join
+    const { rows } = await client.query(read)
+    await client.query('commit').finally(() => client.release())
+    return [rows[0].seen, ...(await send([read]))]
+  }
+  expect(await route.inTransaction(code)).toEqual([`ann${nothing}`, nothing])
+})
+
+test.for(ofAnn)('the end of a statement keeps the tenant of a transaction sent behind it: %s', async (setting) => {
+  const code = async () => {
+    const client = await pool.connect()
+    await Promise.all(['table other', 'begin', setting].map((text) => client.query(text)))
+    const { rows } = await client.query(read)
+    await client.query('commit').finally(() => client.release())
+    return rows
+  }
+  expect(await route.inTransaction(code)).toEqual([{ seen: `ann${nothing}` }])
+})
+
 test('a join does not bring back a setting that a client has reset', async () => {
   const code = () => send(["set app.tenant = 'cy'"]).then(() => route.service.join(() => send([read, 'reset all'])))
   expect(await readAfter(code)).toEqual([nothing])

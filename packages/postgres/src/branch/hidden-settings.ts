@@ -37,7 +37,7 @@ export class HiddenSettings {
     if (values === undefined) return
     const baseline: Baseline = { values, kept: new Set() }
     this.#baselines.set(scope, baseline)
-    this.#localSettings.add(scope, async () => {
+    this.#localSettings.addHidden(scope, async () => {
       const saved = await valuesOf(baseline)
       return [{ local: Object.keys(saved), lasting: [], isComplete: true, isLocal: true }, saved]
     })
