@@ -5,6 +5,7 @@
 import { registerHooks } from 'node:module'
 import type pg from 'pg'
 import { disarm, reach, type Step } from './crash-point.ts'
+import { watchRedoLog } from './crashing-redo-log.ts'
 
 const standIns = new Map(
   ['lmdb', '@nats-io/transport-node'].map((library) => [
@@ -14,6 +15,7 @@ const standIns = new Map(
 )
 
 disarm()
+watchRedoLog()
 registerHooks({
   resolve(specifier, context, nextResolve) {
     const standIn = standIns.get(specifier)

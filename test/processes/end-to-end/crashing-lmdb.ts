@@ -5,26 +5,11 @@ import {
   type RootDatabaseOptions,
   type RootDatabaseOptionsWithPath,
 } from 'lmdb'
-import { RedoLog } from '../../../packages/raft/src/store/lmdb/redo-log.ts'
 import { reach, type Step } from './crash-point.ts'
+import { isInRedoLog } from './crashing-redo-log.ts'
+import { hasDecision } from './log-block.ts'
 
 type Store = RootDatabase<Buffer, Key>
-
-/** A replica flushes small commits to its redo log. Their later copy to the store is not a step of the protocol. */
-const inRedoLog = new WeakSet<Buffer>()
-const append: (this: RedoLog, ...args: Parameters<RedoLog['append']>) => Promise<void> = Reflect.get(
-  RedoLog.prototype,
-  'append',
-)
-RedoLog.prototype.append = async function (puts, isSynchronous) {
-  const steps = new Set(puts.flatMap(({ key, value }) => stepOf(key, value) ?? []))
-  for (const { value } of puts) inRedoLog.add(value)
-  reachAll('before', steps)
-  const flushed = append.call(this, puts, isSynchronous)
-  if (!isSynchronous) await flushed
-  reachAll('after', steps)
-  return flushed
-}
 
 /** Opens a store as lmdb does; its commits can be made to crash before or after their flush. */
 export function open(target: string | RootDatabaseOptionsWithPath, options: RootDatabaseOptions = {}): Store {
@@ -44,7 +29,7 @@ export function open(target: string | RootDatabaseOptionsWithPath, options: Root
 
   const watched = {
     put(key: Key, value: Buffer): Promise<boolean> {
-      const step = inRedoLog.has(value) ? undefined : stepOf(key, value)
+      const step = stepOf(key, value)
       if (step !== undefined) steps.add(step)
       return put(key, value)
     },
@@ -72,15 +57,11 @@ function reachAll(when: 'before' | 'after', steps: ReadonlySet<Step>): void {
   for (const step of steps) reach(`${when} ${step}`)
 }
 
-/**
- * The first byte of a key is its type: `p` is a prepared branch of a participant, and `L` an entry of a replica's log.
- */
+/** The first byte of a key is its type, and `p` is a prepared branch of a participant. */
 function stepOf(key: Key, value: Buffer): Step | undefined {
   if (spaceOf(key) === 'p') return 'flush of a prepared branch'
-  return spaceOf(key) === 'L' && value.includes(decideInMessagePack) ? 'flush of a decision' : undefined
+  return Buffer.isBuffer(key) && hasDecision(key, value) && !isInRedoLog(value) ? 'flush of a decision' : undefined
 }
-
-const decideInMessagePack = Buffer.from('\xa6decide', 'latin1')
 
 function spaceOf(key: Key): string {
   return Buffer.isBuffer(key) ? key.toString('latin1', 0, 1) : ''
