@@ -101,5 +101,8 @@ test('only the writes of unknown MySQL clients are reported', async () => {
 test('a rehearsal finds a shared queue above an ORM', async () => {
   const limit = pLimit(1)
   const run = (): Promise<unknown> => transact(() => limit(() => sequelize.query('select sleep(0.1)')).then(insert))
-  expect((await rehearse({ reset() {}, run, check() {} })).escapes).toEqual(report('waited for p-limit'))
+  const { escapes } = await rehearse({ reset() {}, run, check() {} })
+  // The first transaction may also return while it still runs the job of the second.
+  const others = escapes.filter((text) => !text.includes('returned while «select sleep(…)» was still running'))
+  expect(others).toEqual(report('waited for p-limit'))
 })
