@@ -145,7 +145,12 @@ export function testJoinedServices(load: Load, except: readonly string[] = []): 
         'committed',
         'a',
       ],
-      'a write that is not awaited': [async () => void Promise.allSettled([add('a')]), 'aborted', ''],
+      'a write that is not awaited': [async () => void Promise.allSettled([add('a')]), 'committed', 'a'],
+      'a duplicate that is not awaited': [
+        () => add('a').then(() => void Promise.allSettled([add('a')])),
+        'aborted',
+        '',
+      ],
     }
 
     test.each(Object.entries(cases))('%s', async (_, [work, outcome, left]) => {

@@ -136,12 +136,15 @@ describe('event listeners', () => {
     await expect(transact('callback')).rejects.toThrow('broken')
   })
 
-  test('the abort for a query that a failed Promise.all has left behind names both remedies', async () => {
-    route = async () => {
+  test('a query that a failed Promise.all has left behind aborts only if it fails', async () => {
+    const leaving = (text: string) => async () => {
       await pool.query('select 1')
-      const read = async () => await pool.query('select 1')
+      const read = async () => await pool.query(text)
       return await Promise.all([Promise.reject(new Error('not found')), read()]).then(Number, () => 404)
     }
-    await expect(transact('GET')).rejects.toThrow(/Promise\.allSettled.*emitAfterCommit/)
+    route = leaving('select 1')
+    await expect(transact('GET')).resolves.toMatchObject({ outcome: 'committed' })
+    route = leaving('select 1 / 0')
+    await expect(transact('GET')).rejects.toThrow('division by zero')
   })
 })

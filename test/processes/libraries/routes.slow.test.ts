@@ -470,17 +470,19 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       },
     )
 
-    test('a statement or a COMMIT directly after the response aborts the transaction', async () => {
+    test('a statement or a COMMIT directly after the response has the outcome of the transaction', async () => {
       const afterResponse: Code<Response>[] = [
         (response) =>
           note(pool, 1)
             .then(() => response.json({}))
             .then(() => note(pool, 2)),
-        (response) => pool.transaction((inner) => note(inner, 1).then(() => void response.json({}))),
+        (response) => pool.transaction((inner) => note(inner, 3).then(() => void response.json({}))),
       ]
       for (const route of afterResponse)
-        expect(await reasonOf(() => inRoute('shop', route))).toMatchObject(saying('eturned'))
+        expect(await reasonOf((tx) => inRoute('shop', route).then(() => tx.abort()))).not.toBe('committed')
       expect(await database.takeChanges()).toEqual([])
+      for (const route of afterResponse) expect(await reasonOf(() => inRoute('shop', route))).toBe('committed')
+      expect(await database.takeChanges()).toEqual(['note 1', 'note 2', 'note 3'])
     })
 
     test('verdict.join takes part in a route, and verdict.transaction is refused with that remedy', async () => {

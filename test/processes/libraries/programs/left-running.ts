@@ -47,21 +47,28 @@ async function report(name: string, run: (ended: Promise<void>) => Promise<unkno
   console.log(`${name}: ${status === 'fulfilled' ? 'commit' : 'abort'}, ${await arrival.promise}`)
 }
 
+/** It is still running when its transaction aborts. */
+const slowRead = async () => await pool.query('select pg_sleep(60)')
+
 const leftovers: Record<string, (ended: Promise<void>) => Promise<unknown>> = {
-  'a read': read,
-  'a replaced error': () => read().catch(() => fail('no data')),
-  'a wrapped error': () => read().catch((error) => later().then(() => fail('no data', error))),
-  'a quoted error': () => read().catch((error) => later().then(() => fail(`no data: ${error}`))),
-  'a read after the abort': (ended) => read().catch(() => ended.then(later).then(read)),
-  'a request after the abort': (ended) => read().catch(() => ended.then(later).then(post)),
-  'an own error': (ended) => read().catch(() => ended.then(later).then(() => fail('own'))),
+  'a read': slowRead,
+  'a replaced error': () => slowRead().catch(() => fail('no data')),
+  'a wrapped error': () => slowRead().catch((error) => later().then(() => fail('no data', error))),
+  'a quoted error': () => slowRead().catch((error) => later().then(() => fail(`no data: ${error}`))),
+  'a read after the abort': (ended) => slowRead().catch(() => ended.then(later).then(read)),
+  'a request after the abort': (ended) => slowRead().catch(() => ended.then(later).then(post)),
+  'an own error': (ended) => slowRead().catch(() => ended.then(later).then(() => fail('own'))),
 }
 const emit = Reflect.get(process, 'emit')
 for (const [name, leftover] of Object.entries(leftovers))
   for (const place of ['route', 'callback'])
     await report(`${place}, ${name}`, (ended) => {
       process.emit = emit // as signal-exit does when it is unloaded
-      route = () => read().then(() => void leftover(ended))
+      route = async () => {
+        await read()
+        void leftover(ended)
+        throw new Error('declined')
+      }
       return place === 'route' ? orders.transaction(post) : stock.transaction(route)
     })
 
@@ -114,6 +121,6 @@ await report('a held query that fails', () => {
 })
 
 awaitedText = ''
-route = () => read().then(() => void read().catch(() => undefined))
+route = () => read().then(() => void pool.query('select missing').catch(() => undefined))
 await report('an ignored abort', async () => void stock.transaction(route))
 process.exit(0)
