@@ -444,13 +444,13 @@ export function describeRecover<S extends Server>(
   })
 
   test('the command does not acknowledge an outcome from a promoted copy', async () => {
-    const { serving, commit } = await stuckService('copied')
+    const { serving, commit } = await stuckService('promoted')
     await commit(1)
     await serving.stop()
-    const url = urlOf(stack.use(await promoteCopy(server)), 'copied')
-    expect(await recover('copied', url)).toMatch(/^0 .*\ncommitted /)
+    const url = urlOf(stack.use(await promoteCopy(server)), 'promoted')
+    expect(await recover('promoted', url)).toMatch(/^0 .*\ncommitted /)
     expect(await sql(url, 'select id from item')).toEqual([{ id: 1 }])
-    expect(await unsettled()).toContain('"copied"')
+    expect(await unsettled()).toContain('"promoted"')
   })
 
   test('the command leaves a branch without an outcome in quarantine after a failover', async () => {
