@@ -234,6 +234,16 @@ describe.each([
     await expect(onMysql(session, 'select shared() as cents')).rejects.toThrow('shared, which locks rows')
   })
 
+  test('the search for schemas does not replace the result of FOUND_ROWS()', async () => {
+    await using stack = new AsyncDisposableStack()
+    const resource = await started(stack, mysql({ uri: await createBank('paged', 'do 0'), allowRepeatableRead: true }))
+    const session = await openSnapshot(resource)
+    const found = 'select found_rows() as cents from account z where z.cents > 0'
+    await onMysql(session, 'select sql_calc_found_rows cents from account, (select 1 union select 2) two limit 1')
+    expect(await onMysql(session, found)).toBe(2)
+    await expect(onMysql(await openSnapshot(resource), found)).rejects.toThrow('Select FOUND_ROWS() by itself')
+  })
+
   test.each([
     ['truncated', 'truncate account', 'A table in «select cents from account» was created, truncated or rebuilt'],
     ['reduced', 'alter table account drop partition low', 'account lost a partition'],

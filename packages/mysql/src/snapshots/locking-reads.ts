@@ -93,7 +93,12 @@ export class LockingObjectSearch {
     const fault = faultInRead(text, this.#found)
     if (fault !== undefined) return fault
     this.#schemas.note(text)
-    return this.#schemas.hasUnread ? this.load(use).then(() => faultInNames(text, this.#found)) : undefined
+    // A search between this statement and FOUND_ROWS() would replace the total.
+    if (/\bsql_calc_found_rows\b/i.test(text)) this.#schemas.noteAll()
+    if (!this.#schemas.hasUnread) return undefined
+    if (/\bfound_rows\s*\(/i.test(text))
+      return 'A snapshot must first look up the qualified names of this statement, which would replace the result of FOUND_ROWS(). Select FOUND_ROWS() by itself.'
+    return this.load(use).then(() => faultInNames(text, this.#found))
   }
 
   /** Reads the service's database, the schemas that statements have named, and those that their objects name. */
