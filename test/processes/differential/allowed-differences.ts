@@ -233,6 +233,14 @@ const constructs: Readonly<Record<string, Construct>> = {
 
   'GET_LOCK in a procedure': ({ step }) => step.kind === 'withdraw' && step.variant === 'procedure',
 
+  // The branch accepts queries for one more turn of the event loop. Verdict does not wait for an open transaction,
+  // because it may lack its COMMIT, and its rollback would reach no caller.
+  'a transaction that begins just as the callback returns, and pauses': ({ step }, { location }) =>
+    location === 'callback' &&
+    step.kind === 'late' &&
+    (step.variant === 'afterCode' || step.variant === 'afterCallback') &&
+    contains(step.steps, ['pause']),
+
   'on MySQL at REPEATABLE READ, a read after anything but a plain read in a transaction, if the branch has a view and has written':
     needsLockedRead,
 }

@@ -113,6 +113,17 @@ test('a late query that fails is a wrong result', async () => {
   expect(await checkProgram(subject, program)).toMatchObject({ finding: 'wrong result' })
 })
 
+test.each<[string, Finding]>([
+  ['callback, pool at read-committed: late.afterCode(transaction(pause note))', 'refused'],
+  ['callback, pool at read-committed: late.afterCallback(transaction(pause))', 'refused'],
+  ['callback, pool at read-committed: late.afterCode(transaction(note))', 'needless refusal'],
+  ['callback, pool at read-committed: late.afterCallback(note) pause', 'needless refusal'],
+  ['callback, pool at read-committed: late.afterVote(transaction(pause))', 'needless refusal'],
+  ['operation, pool at read-committed: late.afterCode(transaction(pause))', 'needless refusal'],
+])('an abort of "%s" counts as "%s"', async (text, finding) => {
+  expect(await checkProgram(subjectOf({ outcome: 'refused', error: abort }), parse(text))).toMatchObject({ finding })
+})
+
 test('a warning excuses neither a wrong value nor a dropped afterCommit callback', async () => {
   const program = parse('local, pool at read-committed: call notify | manual(throw)')
   const warnings = ['afterCommit was called while a transaction was open. Verdict drops the callback.']
