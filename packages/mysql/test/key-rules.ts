@@ -178,6 +178,19 @@ export function describeKeys(
       expect([await stateOf(own.resource, 1), await stateOf(own.resource, 2_000)]).toEqual(['claimed', 'stored'])
     })
 
+    test('the clean-up deletes no key while the server is read-only, although root could', async () => {
+      await using own = await start()
+      await commit(own.resource, 1)
+      await own.pool.query(`update ${table} set expires_at = '2020-01-01'`)
+      await own.pool.query('set global read_only = 1')
+      try {
+        expect(await own.resource.deleteExpiredKeys?.(1)).toBe(0)
+      } finally {
+        await own.pool.query('set global read_only = 0')
+      }
+      expect(await own.resource.deleteExpiredKeys?.(1)).toBe(1)
+    })
+
     test('a prepared key stays busy after a crash of the server (K2)', async () => {
       await using own = await start()
       const note = noteOf(2)

@@ -140,7 +140,9 @@ test('an instance joins at once if its own server restarts while it starts', asy
 })
 
 test('R9: of two instances that start at the same time on two primaries, exactly one works', async () => {
-  const { stage, state } = await setUp([blue, green])
+  // An earlier start on the copy would have marked it, and the mark would decide.
+  const { stage, reached, state } = await setUp([blue, blue])
+  reached[1] = green
   // Each has heard of the other before either decides.
   const recalled = stage.wire.hold('recalled')
   const requests = stage.wire.hold('standing', ({ message }) => 'serverCheck' in message)
