@@ -1,6 +1,15 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempDisposableSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  rmSync,
+  watch,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -30,6 +39,14 @@ const foldersIn = (temporary: string): string[] =>
   readdirSync(temporary).flatMap((name) => (name.startsWith('verdict-nats-') ? [join(temporary, name)] : []))
 
 const hasKey = ({ folder }: Owner): boolean => existsSync(join(folder, 'key.pem'))
+
+/** Kills the shell that would clean up after the owner. NATS lives on until the test ends. */
+function killGuard({ natsPid }: Owner): void {
+  const guard = execFileSync('ps', ['-o', 'ppid=', '-p', `${natsPid}`], { encoding: 'utf8' })
+  expect(Number(guard)).toBeGreaterThan(1)
+  onTestFinished(() => void process.kill(natsPid, 'SIGKILL'))
+  process.kill(Number(guard), 'SIGKILL')
+}
 
 async function start(
   temporary: string,
@@ -71,18 +88,16 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a starting server', () => {
     expect(hasKey(first)).toBe(true)
 
     await first.kill()
-    // The kernel may release the lock a moment after it has closed the pipes.
-    await expect.poll(() => start(temporary, options).then(() => existsSync(first.folder))).toBe(false)
+    // The kernel may release the lock a moment after it has closed the pipes. It may also end the container's own
+    // cleanup between the last file and the folder, so an empty folder can remain.
+    await expect.poll(() => start(temporary, options).then(() => globSync('*', { cwd: first.folder }))).toEqual([])
     expect(hasKey(second)).toBe(true)
   })
 
   test('removes the key of a killed server with another address, even if its NATS lives on', async () => {
     const temporary = createTemporary()
     const killed = await start(temporary)
-    const guard = execFileSync('ps', ['-o', 'ppid=', '-p', `${killed.natsPid}`], { encoding: 'utf8' })
-    expect(Number(guard)).toBeGreaterThan(1)
-    onTestFinished(() => void process.kill(killed.natsPid, 'SIGKILL'))
-    process.kill(Number(guard), 'SIGKILL')
+    killGuard(killed)
     await killed.kill()
     expect(hasKey(killed)).toBe(true)
 
@@ -90,6 +105,31 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a starting server', () => {
 
     expect(foldersIn(temporary)).toEqual([next.folder])
   })
+
+  // Only Linux reports the changes of a folder in their order.
+  test.runIf(process.platform === 'linux').for(['its own cleanup', 'the next server'])(
+    'can finish a removal by %s that was interrupted, because the lock file goes last',
+    async (remover) => {
+      const temporary = createTemporary()
+      const killed = await start(temporary)
+      // With these files, a file system that lists by a hash is unlikely to put the lock last by chance.
+      for (let index = 0; index < 200; index++) writeFileSync(join(killed.folder, `${index}.pem`), '')
+      const files = new Set(readdirSync(killed.folder))
+      const removed = new Set<string>()
+      const watcher = watch(killed.folder, (event, name) => {
+        if (event === 'rename' && name !== null && files.has(name)) removed.add(name)
+      })
+      onTestFinished(() => watcher.close())
+
+      if (remover === 'the next server') killGuard(killed)
+      await killed.kill()
+      if (remover === 'the next server') await start(temporary)
+
+      await expect.poll(() => removed.size).toBe(files.size)
+      expect([...removed].at(-1)).toBe('server.lock')
+      await expect.poll(() => existsSync(killed.folder)).toBe(false)
+    },
+  )
 
   test('keeps a folder that has no lock that could show its end', async () => {
     const [temporary, port] = [createTemporary(), await freePorts()]

@@ -55,6 +55,9 @@ export function removeAbandonedFolders(): void {
     try {
       if (!isOwnFolder(folder) || !existsSync(join(folder, lockFile))) continue
       new Ownership(join(folder, lockFile)).release()
+      // The lock file goes last, so that the next server finishes the removal if this process is killed.
+      for (const name of readdirSync(folder))
+        if (name !== lockFile) rmSync(join(folder, name), { recursive: true, force: true })
       rmSync(folder, { recursive: true })
     } catch {
       // The folder's server is running, or another process is removing the folder.
