@@ -244,12 +244,7 @@ describe('the interceptor', () => {
       services: services as SystemOptions['services'],
       setUp: async () => ({ BUILT: built }),
     },
-    [
-      {
-        ...selling,
-        without: { abort: 'The first PREPARE is that of an anchor, which is repeated. See the next test.' },
-      },
-    ],
+    [selling],
   )
 
   test('responds with a neutral error if a vote fails after the handler has returned', async () => {

@@ -10,7 +10,8 @@ const lateCommitMs = 300
 const longestOutageMs = 20_000
 
 const onePhaseCommit = /commit\0|xa commit/i
-const prepare = /prepare transaction|xa prepare/i
+/** A vote. A serializable transaction may prepare an anchor earlier, while its calls are still running. */
+const prepare = /prepare transaction (?!'verdict-anchor_)|xa prepare/i
 const commitPrepared = /commit prepared|xa commit/i
 
 export type FaultKind = 'none' | 'concurrency' | 'abort' | 'late commit' | 'in doubt' | 'repeat' | 'restart'
