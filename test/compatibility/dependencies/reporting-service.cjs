@@ -53,7 +53,8 @@ async function startOrders() {
       })
       response.send('committed')
     } catch (error) {
-      response.send(`${error.reason?.code}: ${error.message}`)
+      // In production, only the stack has the details.
+      response.send(`${error.reason?.code}: ${error.stack}`)
     }
   })
 }
