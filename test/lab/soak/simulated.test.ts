@@ -8,7 +8,7 @@ import { simulate } from './simulated.ts'
 
 test('R11: a group holds what it decided within its retention, in memory and on disk, and what is not settled', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verdict-soak-'))
-  const load = { transactions: 16_000, perEpoch: 400, keptEpochs: 3 }
+  const load = { transactions: 160_000, perEpoch: 400, keptEpochs: 3 }
   try {
     await using group = await GroupOfOne.start(folder, { retainedEntries: 1_000 })
     const { samples, mostRetained, late } = await simulate(group, load, 40)
@@ -18,7 +18,9 @@ test('R11: a group holds what it decided within its retention, in memory and on 
     expect(late.length).toBeGreaterThan(0)
     const bytes = samples.map(({ values }) => values[1] ?? 0)
     const half = bytes.length / 2
-    expect(Math.max(...bytes.slice(half))).toBeLessThanOrEqual(1.1 * Math.max(...bytes.slice(0, half)))
+    // The file never shrinks, and it is up to 40 % larger once commits have happened to pile up. That can be at any
+    // time, so the margin is wide, and the run is long enough that a leak of 25 bytes per transaction exceeds it.
+    expect(Math.max(...bytes.slice(half))).toBeLessThanOrEqual(1.5 * Math.max(...bytes.slice(0, half)))
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
