@@ -1,4 +1,4 @@
-# Publishes the package and the image from a tag such as v0.13.0. It needs no npm token, because npm trusts this workflow
+# Publishes the package and the image from a tag such as v0.14.0. It needs no npm token, because npm trusts this workflow
 # by the name of its file and by its environment, so do not rename them. Set this up once:
 # 1. Add `repository`, `homepage` and `bugs` to package.json. Write `repository.url` as
 #    git+https://github.com/OWNER/REPOSITORY.git, in the same case as on GitHub.

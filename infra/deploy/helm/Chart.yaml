@@ -1,4 +1,4 @@
 apiVersion: v2
 name: verdict
 description: A Verdict coordinator group.
-version: 0.13.0
+version: 0.14.0

@@ -49,7 +49,7 @@ const floor = 7 as Epoch
 
 const [version] = process.argv.slice(2)
 if (version === undefined || !/^[a-z0-9.-]+$/.test(version)) {
-  throw new Error('Expected the name of the version to record, for example 0.13.0.')
+  throw new Error('Expected the name of the version to record, for example 0.14.0.')
 }
 const recording = new Recording(version)
 if (recording.has('')) throw new Error(`${recording.path} is there already: what was recorded once stays as it is.`)

@@ -1,2 +1,2 @@
 /** The package version that tracers and meters report. */
-export const version = '0.13.0'
+export const version = '0.14.0'

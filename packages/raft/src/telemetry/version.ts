@@ -1,2 +1,2 @@
 /** Version of this package, as reported by tracers and meters. */
-export const version = '0.13.0'
+export const version = '0.14.0'
