@@ -16,6 +16,7 @@ export const nodePatches: Readonly<Record<string, readonly string[]>> = {
     'packages/service/test/protections.',
     'packages/testing/test/code-left-running.',
   ],
+  'packages/context/src/bluebird.ts': ['test/processes/libraries/bluebird/'],
   'packages/context/src/escapes/': ['test/processes/escapes/'],
   'packages/http/src/': ['packages/http/test/', 'test/compatibility/dependencies/http.'],
   'packages/participant/src/graceful-shutdown.ts': ['packages/participant/test/graceful-shutdown.'],

@@ -1,5 +1,7 @@
 import { globSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { compileFunction } from 'node:vm'
+import { build } from 'rolldown'
 import manifest from 'verdict/package.json' with { type: 'json' }
 import { expect, test } from 'vitest'
 import { newProject, packVerdict } from './new-project.ts'
@@ -38,11 +40,28 @@ function mebibytesIn(folder: string): number {
   return globSync('**', { cwd: folder }).reduce((sum, file) => sum + statSync(join(folder, file)).size, 0) / 2 ** 20
 }
 
+/** Checks that each file is in strict mode, and that Verdict's code stays so in the bundle of a service. */
+async function expectStrictMode(user: ReturnType<typeof newProject>): Promise<void> {
+  const files = globSync(user.path('node_modules/verdict/dist/**/*.cjs'))
+  expect(files).not.toEqual([])
+  for (const file of files) {
+    const text = readFileSync(file, 'utf8').replace(/^#!.*/, '')
+    expect(() => compileFunction(`${text}\n;with ({}) {}`), file).toThrow('Strict mode code may not include')
+  }
+  const output = { file: user.path('strict-bundle.cjs'), format: 'cjs', minify: true, codeSplitting: false } as const
+  const external = ['bluebird', 'vitest']
+  await build({ input: user.path('strict-mode.cjs'), platform: 'node', external, logLevel: 'silent', output })
+  for (const program of ['./strict-mode.cjs', './strict-bundle.cjs']) {
+    const printed = await user.run('node', '-e', `require('${program}').describeCalls().then(console.log)`)
+    expect(printed, program).toBe('a has undefined, b has number\n')
+  }
+}
+
 // install.slow.test.ts tries other installers, test runners and missing packages.
 test('the packed file installs with npm, loads little, commits a transaction and starts a replica', async () => {
   using packed = packVerdict()
   using user = newProject()
-  await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, 'zod')
+  await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, 'zod', 'bluebird')
   for (const [entry, target] of Object.entries(manifest.exports)) {
     if (typeof target === 'string' || entry === './bin') continue
     const missing = missingTypes(user.path(join('node_modules/verdict', target.default)))
@@ -62,6 +81,7 @@ test('the packed file installs with npm, loads little, commits a transaction and
   )
   expect(mebibytesIn(user.path('node_modules/verdict'))).toBeLessThan(8)
   expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
+  await expectStrictMode(user)
   const text = `\uFEFF${'Größe;3 €;😀;'.repeat(8)}`
   expect(await user.run('node', 'text.mjs', text)).toBe(`${text}\n`)
   rmSync(user.path('node_modules/@msgpackr-extract'), { recursive: true })

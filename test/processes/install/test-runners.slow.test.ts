@@ -11,6 +11,7 @@ const libraries = [
   'pg@8',
   'undici@8',
   'axios@1',
+  'bluebird@3',
   'supertest@7',
   'nock@15',
   '@jest/globals@30',
@@ -69,6 +70,17 @@ test.each([29, 30])('the suite passes under Jest %i with ES modules', async (ver
     'suite(globalThis)',
   )
   expect(await runJest(version, [file], '--experimental-vm-modules')).toMatchObject({ numPassedTestSuites: 1 })
+})
+
+test.each([29, 30])('under Jest %i, Verdict is in strict mode and binds Bluebird in each file', async (version) => {
+  const files = [1, 2].map((n) =>
+    write(
+      `strict-${n}.test.cjs`,
+      "const { describeCalls } = require('../strict-mode.cjs')",
+      "test('calls', async () => expect(await describeCalls()).toBe('a has undefined, b has number'))",
+    ),
+  )
+  expect(await runJest(version, files)).toMatchObject({ numPassedTestSuites: 2 })
 })
 
 test('the suite passes under Vitest', async () => {

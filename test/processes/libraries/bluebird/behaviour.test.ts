@@ -65,9 +65,9 @@ const programs: Readonly<Record<string, (copy: Copy, log: Log) => unknown>> = {
   },
   'a callback that cancels its own promise': (copy, log) => {
     const promise: Bluebird<unknown> = copy.resolve().then(() => {
-promise.cancel()
-return thenable(log, log)
-})
+      promise.cancel()
+      return thenable(log, log)
+    })
     return promise.reflect().then((result) => log(result.isCancelled()))
   },
   'a scheduler that does not wait': (copy, log) => {

@@ -50,8 +50,9 @@ const forms: Readonly<Record<string, (copy: Copy, query: Query) => unknown>> = {
   'a callback of a shared promise': (copy, query) => shared(copy).then(query),
   catch: (copy, query) => failing(copy).catch(Error, query),
   finally: (copy, query) => pending(copy).finally(query),
-  spread: (copy, query) => copy.all([pending(copy)]).spread(query),
-  asCallback: (copy, query) => new Promise((resolve) => void pending(copy).asCallback(() => query().then(resolve))),
+  spread: (copy, query) => copy.all([pending(copy)]).spread<unknown, number>(query),
+  asCallback: (copy, query) =>
+    new Promise((resolve) => void pending(copy).asCallback(() => void query().then(resolve))),
   map: (copy, query) => copy.map([1], query),
   'map of a pending item': (copy, query) => copy.map([shared(copy)], query, { concurrency: 1 }),
   filter: (copy, query) =>
@@ -141,6 +142,8 @@ describe.each([
   ['a copy that no module exports', Bluebird.getNewLibraryCopy()],
 ])('%s', (_, copy) => {
   const write = (): PromiseLike<unknown> => shop.insert(7)
+  /** Unlike `await`, this calls the query's `then` before it returns. */
+  const writeAtOnce = (): Promise<void> => new Promise((resolve, reject) => void write().then(() => resolve(), reject))
 
   test('aborts a transaction in which it sends a query, even if the code catches the error', async () => {
     const caught = shop.transaction(async () => {
@@ -167,15 +170,15 @@ describe.each([
   test('has callbacks that can write in tx.local', async () => {
     await shop.verdict.transaction(async (tx) => {
       await shop.insert(6)
-      await pending(copy).then(() => tx.local(shop.verdict, () => write().then(() => undefined)))
+      await pending(copy).then(() => tx.local(shop.verdict, writeAtOnce))
     })
     await expect.poll(() => shop.database.takeChanges()).toEqual(['note 6', 'note 7'])
   })
 
   test.each<[string, () => unknown]>([
     ['without a transaction', write],
-    ['in verdict.transaction', () => shop.verdict.transaction(() => write().then(() => undefined))],
-    ['in verdict.join', () => shop.verdict.join(() => write().then(() => undefined))],
+    ['in verdict.transaction', () => shop.verdict.transaction(writeAtOnce)],
+    ['in verdict.join', () => shop.verdict.join(writeAtOnce)],
   ])('has callbacks that can write %s', async (_name, callback) => {
     await pending(copy).then(callback)
     await expect.poll(() => shop.database.takeChanges()).toEqual(['note 7'])
@@ -184,7 +187,7 @@ describe.each([
 
 test('an immediate of the application can send a query while Bluebird is loaded', async () => {
   await shop.transaction(
-    () => new Promise((resolve, reject) => setImmediate(() => shop.insert(7).then(resolve, reject))),
+    () => new Promise((resolve, reject) => setImmediate(() => void shop.insert(7).then(resolve, reject))),
   )
   expect(await shop.database.takeChanges()).toEqual(['note 7'])
 })
