@@ -22,6 +22,7 @@ const order = { order: 7, cents: 90n, at: new Date(0) }
 const input = encodePayload(order, 'An input')
 const cancel: Operation = { name: 'cancel', args: input }
 const refusal = { code: 'declined', message: 'The card was declined.', retryable: false }
+const operatorNote = { code: 'operator-aborted', message: 'alice (cli): wrong card', retryable: false }
 const later = new Date('2100-01-01T00:00:00.007Z')
 const schedule = { name: 'closeBooks', row: { text: '0 3 * * * UTC', lastMs: Date.UTC(2026, 0, 1, 3) } }
 const opening = { lockTimeoutMs: 1_000, budgetMs: 10_000 }
@@ -34,6 +35,7 @@ const keys = {
   compensating: callKey(id(2), 5),
   forMailer: callKey(id(2), 6),
   forPrinter: callKey(id(2), 7),
+  stopped: callKey(id(2), 8),
   prepared: callKey(id(5), 1),
 }
 
@@ -46,6 +48,7 @@ export const committedCalls: readonly NewCall[] = [
   { key: keys.compensating, operation: 'cancel', input, undo: encodeRefusal(refusal, mailer) },
   { key: keys.forMailer, operation: 'send', input, called: mailer, at: later },
   { key: keys.forPrinter, operation: 'print', input, called: printer },
+  { key: keys.stopped, operation: 'charge', input },
 ]
 
 /** The calls of the branch that stays prepared. */
@@ -69,17 +72,29 @@ export async function passOneCallOn(facts: ResourceFacts, session: object): Prom
   assert.equal((await takeFor(printer, facts, session)).length, 1)
 }
 
-/** Lets one committed call fail, discards another, and writes a schedule with the call for one of its times. */
+/**
+ * Lets one committed call fail, discards another, stops a third after an error, and writes a schedule with the call for
+ * one of its times.
+ */
 export async function writeStatesAndSchedule(facts: ResourceFacts, participant: ParticipantName): Promise<void> {
   const { calls, schedules } = storesOf(facts)
   assert.ok(await calls.settle(firstTry(keys.failed), { state: 'failed', reason: refusal }))
   assert.ok(await calls.settle(firstTry(keys.discarded), { state: 'discarded', reason: refusal }))
+  assert.ok(await calls.settle(firstTry(keys.stopped), { state: 'waiting', reason: refusal, pauseMs: 60_000 }))
+  assert.deepEqual(await calls.bulk?.stop([keys.stopped], operatorNote), [keys.stopped])
   const { name, row } = schedule
   const from = { ...row, lastMs: row.lastMs - 60_000 }
   const key = scheduledKey(group, participant, name, row.lastMs)
   const due = { atMs: row.lastMs, call: { key, operation: name, input }, maxFailed: 1 }
   assert.ok(await schedules.move({ group, name, from: undefined, to: from }))
   assert.ok(await schedules.move({ group, name, from, to: row, due }))
+}
+
+/** Checks that the stopped call has the operator's note and its last error. It is recorded from 0.13.0 on. */
+export async function checkStoppedCall(facts: ResourceFacts): Promise<void> {
+  const call = await storesOf(facts).calls.find(keys.stopped)
+  const { code, message: reason } = operatorNote
+  assert.partialDeepStrictEqual(call, { state: 'failed', code, reason, lastError: refusal.message })
 }
 
 /** Checks the committed calls and the schedule of a recorded store, and completes the calls that are due. */

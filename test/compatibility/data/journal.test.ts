@@ -1,12 +1,14 @@
+import { hasCopyMark } from '@verdict/participant/internal'
 import { postgres } from '@verdict/postgres'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { fingerprintOf } from '../../../packages/participant/src/core/instance-id.ts'
 import { readGid } from '../../../packages/postgres/src/branch/gid.ts'
-import { checkCallsAndSchedule } from './deferred-calls.ts'
+import { checkCallsAndSchedule, checkStoppedCall } from './deferred-calls.ts'
 import { type RecordedRows, Recording } from './recording.ts'
 import { noteOf, payments } from './samples.ts'
+import { triggerChain } from './trigger-chain.ts'
 
 let server: PostgresServer
 beforeAll(async () => {
@@ -15,8 +17,8 @@ beforeAll(async () => {
 afterAll(() => server.stop())
 
 /** A new database with the recorded tables. */
-async function restored(recording: Recording): Promise<string> {
-  const name = `at_${recording.version.replaceAll(/[^a-z0-9]/g, '_')}`
+async function restored(recording: Recording, prefix = 'at'): Promise<string> {
+  const name = `${prefix}_${recording.version.replaceAll(/[^a-z0-9]/g, '_')}`
   await query(server, `create database ${name}`)
   const url = server.url.replace(/postgres$/, name)
   await query({ url }, 'create table account (id integer primary key, cents integer)')
@@ -42,6 +44,8 @@ describe.each(Recording.all().filter((each) => each.has('journal.sql')))('a jour
       expect(await resource.look(noteOf(Number(number), payments).id)).toMatchObject(row)
     }
     expect(Object.fromEntries(await resource.floors())).toEqual(floors)
+    expect(hasCopyMark(await resource.floors())).toBe(recording.isAtLeast('0.13.0'))
+    if (recording.isAtLeast('0.13.0')) await checkStoppedCall(facts)
     if (hasCalls) await checkCallsAndSchedule(facts, payments, () => resource.open({ lockTimeoutMs: 1_000 }))
     const write = async (number: number) => {
       const branch = await resource.open({ lockTimeoutMs: 1_000 })
@@ -56,6 +60,22 @@ describe.each(Recording.all().filter((each) => each.has('journal.sql')))('a jour
     expect(await resource.look(logged.id)).toMatchObject({ state: 'committed', mode: 'logged' })
     expect(await resource.look(lone.id)).toMatchObject({ state: 'committed', mode: 'lone' })
     await resource.stop()
+  })
+
+  test.runIf(recording.isAtLeast('0.13.0'))('has a marker that runs deferred triggers in order', async () => {
+    const url = await restored(recording, 'marker')
+    expect(await query({ url }, 'table verdict.marker')).toEqual([])
+    await query({ url }, triggerChain)
+    const resource = postgres({ connectionString: url, db: (pool) => pool })
+    onTestFinished(() => resource.stop())
+    await resource.start({ participant: payments })
+    const branch = await resource.open({ lockTimeoutMs: 5_000 })
+    onTestFinished(() => branch.rollback())
+    const client = await branch.session.db.connect()
+    // The local setting makes the triggers run at the inner commit.
+    const writes = ['insert into sale values (1)', 'insert into bill values (2, 0)']
+    for (const text of ['begin', 'set local app.tenant = 1', ...writes, 'commit']) await client.query(text)
+    expect((await client.query('select total from bill where id = 1')).rows).toEqual([{ total: 900 }])
   })
 
   test('gave its prepared transaction a name that this version finds', () => {

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.temporal" />
 /** The requests whose idempotency keys are recorded. Add new ones under new names, and never change one. */
 import { Exclude } from 'class-transformer'
 import { type IdempotencyOptions, type RunningService, startService } from 'verdict'
@@ -25,6 +26,24 @@ Exclude()(Customer.prototype, 'password')
 /** A subclass without rules is stored under the name of its base class. */
 class Guest extends Customer {}
 
+/** A replay needs this class for its `toJSON` and for its decorator. */
+class Member {
+  readonly name = 'Bob'
+  readonly password = 'hidden'
+
+  toJSON(): object {
+    return { member: this.name }
+  }
+}
+Exclude()(Member.prototype, 'password')
+
+/** One value of each form in which Temporal is stored. */
+const temporalValues = [
+  Temporal.PlainDate.from('2026-02-28'),
+  Temporal.Duration.from({ milliseconds: 1_500 }),
+  Temporal.ZonedDateTime.from('1970-01-01T00:00[Africa/Monrovia]'), // its offset has seconds
+]
+
 /** Large enough that code which hashes in pieces needs several. */
 const upload = Uint8Array.from({ length: 70_001 }, (_, index) => index % 251)
 
@@ -41,12 +60,16 @@ export const keyedRequests: Readonly<Record<string, IdempotencyOptions>> = {
   'other bytes': { idempotencyKey: 'order-9', fingerprint: [upload.subarray(1), upload.buffer, Buffer.alloc(0)] },
   entities: { idempotencyKey: 'order-10' },
   'a subclass of an entity': { idempotencyKey: 'order-11' },
+  'an entity with toJSON': { idempotencyKey: 'order-12' },
+  'values of Temporal': { idempotencyKey: 'order-13' },
 }
 
 /** What the callback of a request returns. */
 export function resultOf(name: string): unknown {
   if (name === 'entities') return { buyer: new Customer(), recipients: [new Customer()] }
   if (name === 'a subclass of an entity') return new Guest()
+  if (name === 'an entity with toJSON') return new Member()
+  if (name === 'values of Temporal') return temporalValues
   return name === 'no fingerprint' ? undefined : { name, ...(name === 'every kind of value' && everyKind) }
 }
 

@@ -1,8 +1,9 @@
 import { mysql } from '@verdict/mysql'
+import { hasCopyMark } from '@verdict/participant/internal'
 import { createConnection } from 'mysql2/promise'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
-import { callsOfPreparedBranch, checkCallsAndSchedule } from './deferred-calls.ts'
+import { callsOfPreparedBranch, checkCallsAndSchedule, checkStoppedCall } from './deferred-calls.ts'
 import type { RecordedMysqlJournal } from './mysql-journal-text.ts'
 import { type RecordedRows, Recording } from './recording.ts'
 import { noteOf, payments } from './samples.ts'
@@ -37,6 +38,8 @@ describe.skipIf(programs === undefined).each(recordings)('a MySQL journal of $ve
       expect(await resource.look(noteOf(Number(number), payments).id)).toMatchObject(row)
     }
     expect(Object.fromEntries(await resource.floors())).toEqual(journal.floors)
+    expect(hasCopyMark(await resource.floors())).toBe(recording.isAtLeast('0.13.0'))
+    if (recording.isAtLeast('0.13.0')) await checkStoppedCall(facts)
 
     const prepared = noteOf(5, payments)
     expect(await resource.inDoubt(0, 10)).toMatchObject([{ id: prepared.id, digest: prepared.digest }])

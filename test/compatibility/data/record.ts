@@ -10,6 +10,7 @@ import { type Command, encodeCommand, newestFormat } from '@verdict/coordinator/
 import { lmdb } from '@verdict/lmdb'
 import { mysql } from '@verdict/mysql'
 import type { OpenBranch, Resource, ResourceFacts } from '@verdict/participant'
+import { setCopyMark } from '@verdict/participant/internal'
 import { postgres } from '@verdict/postgres'
 import { type Epoch, encodePacket, type Message, type ParticipantName } from '@verdict/protocol'
 import { initLmdbStore } from '@verdict/raft'
@@ -34,6 +35,7 @@ import { recordServers } from './record-servers.ts'
 import { hexOf, type RecordedMessages, type RecordedRows, Recording, recordedLog } from './recording.ts'
 import { LoneReplica } from './replica.ts'
 import { commands, everyKind, filler, inventory, noteOf, otherGroup, payments, replica } from './samples.ts'
+import { triggerChain } from './trigger-chain.ts'
 import { atTheEnd } from './working-group.ts'
 
 type Consensus = keyof typeof prefixes
@@ -164,6 +166,7 @@ async function recordJournal(): Promise<void> {
   const client = new pg.Client({ connectionString: server.url })
   await client.connect()
   await client.query('create table account (id integer primary key, cents integer)')
+  await client.query(triggerChain)
   const resource = postgres({ connectionString: server.url })
   const facts = await resource.start({ participant: payments })
   const write = async ({ session }: Awaited<ReturnType<typeof resource.open>>, number: number): Promise<void> => {
@@ -228,6 +231,7 @@ async function writeRows<Session extends object>(
   })
   await writeStatesAndSchedule(facts, participant)
   await resource.raiseFloor(otherGroup, floor)
+  await setCopyMark(resource, true)
   return {
     rows: Object.fromEntries(rows),
     floors: Object.fromEntries(await resource.floors()),

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { groupIdOf, parseManifest, restoreGroup } from '@verdict/coordinator'
 import { type Command, decisions, epochOf, formatOf, holdersOf, recordOf } from '@verdict/coordinator/internal'
 import { type LmdbResource, lmdb } from '@verdict/lmdb'
+import { hasCopyMark } from '@verdict/participant/internal'
 import { decodePacket, encodePacket, type Revision, type SessionOperation } from '@verdict/protocol'
 import { type LogIndex, openLmdbStore, type ReplicaId, succeedLmdbStore } from '@verdict/raft'
 import { Unpackr } from 'msgpackr'
@@ -11,7 +12,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { MemorySpace } from '../../../packages/coordinator/test/memory-space.ts'
 import { calledList, decision, id, p, q } from '../../../packages/coordinator/test/samples.ts'
 import { decodeMessage } from '../../../packages/raft/test/decode-message.ts'
-import { callsOfPreparedBranch, checkCallsAndSchedule } from './deferred-calls.ts'
+import { callsOfPreparedBranch, checkCallsAndSchedule, checkStoppedCall } from './deferred-calls.ts'
 import { type RecordedLog, type RecordedMessages, type RecordedRows, Recording, valuesOf } from './recording.ts'
 import { LoneReplica } from './replica.ts'
 import { everyKind, filler, inventory, noteOf } from './samples.ts'
@@ -184,6 +185,7 @@ describe.each(recordings.filter((each) => each.has('inventory.json')))('an embed
       expect(await resource.look(noteOf(Number(number), inventory).id)).toMatchObject(row)
     }
     expect(Object.fromEntries(await resource.floors())).toEqual(floors)
+    expect(hasCopyMark(await resource.floors())).toBe(recording.isAtLeast('0.13.0'))
     if (lineage !== undefined) expect(resource.read('kinds')).toEqual(everyKind)
     expect([1, 2, 3, 4, 5].map((number) => resource.read(`item/${number}`))).toEqual([
       { left: 1 },
@@ -217,6 +219,7 @@ describe.each(recordings.filter((each) => each.has('inventory.json')))('an embed
       expect(await callsOfPreparedBranch(facts)).toEqual(['printer.print'])
       expect(await resource.finish(noteOf(5, inventory), 'committed')).toBe('done')
       expect(await callsOfPreparedBranch(facts)).toEqual(['publish'])
+      if (recording.isAtLeast('0.13.0')) await checkStoppedCall(facts)
       await checkCallsAndSchedule(facts, inventory, () => resource.open({ lockTimeoutMs: 1_000 }))
       await resource.stop()
     },
