@@ -8,7 +8,14 @@ import type { TestResult } from './check-results.ts'
 /** The variables that the manual takes for granted. */
 const variables = `
   declare const verdict: import('verdict').RunningService
-  declare const tx: import('verdict').Transaction`
+  declare const tx: import('verdict').Transaction
+  declare const z: typeof import('zod').z`
+
+/** Completes the excerpts that do not compile even with the release's own types, by the page that has them. */
+const completions: Readonly<Record<string, (code: string) => string>> = {
+  'docs/guides/testing.md': (code) => (code.includes('crashTest(') ? code.replace('// …', 'reset, state,') : code),
+  'docs/start/existing-service.md': (code) => code.replaceAll('this.', ''), // from the body of a method
+}
 
 /** The entry points from which a code block may use names without importing them. */
 const usualEntries = /^verdict(?:\/(?:client|participant|postgres|mysql|lmdb|http|nestjs|testing))?: [^(]+$/
@@ -37,7 +44,7 @@ function writeBlocks(project: string, folder: string, publicNames: readonly stri
   for (const page of globSync(['README.md', 'docs/{start,guides,reference,operate}/*.md'], { cwd: project })) {
     for (const [, code = ''] of readFileSync(join(project, page), 'utf8').matchAll(/^ *```ts\n([\s\S]*?)^ *```/gm)) {
       const file = join(folder, `${pages.size}.ts`)
-      writeFileSync(file, withImports(code, names))
+      writeFileSync(file, withImports(completions[page]?.(code) ?? code, names))
       pages.set(file, page)
     }
   }

@@ -47,19 +47,19 @@ test.skipIf(!hasCommit(previousCommit)).for(['LMDB', 'PostgreSQL', 'MariaDB', 'M
     await old('stop')
 
     await ours.start(database)
-    expect(await show(stoppedByOld)).toMatchObject({ state: 'failed', lastError: null, operatorNote: noteOf('before') })
+    expect(await show(stoppedByOld)).toMatchObject({ state: 'failed', lastError, operatorNote: noteOf('before') })
     const [single, inBatch, untried] = [await deferFailing(), await deferFailing(), await ours.defer(3_600_000)]
     await stop(single, () => old('run', 'call', 'stop', 'mailer', single, ...signed('one')))
     await stop(inBatch, () => ours.run('call', 'stop', 'mailer', '--state=waiting', ...signed('"all" 📪')))
     const stopped = [
-      { key: stoppedByOld, lastError: null, operatorNote: noteOf('before') },
+      { key: stoppedByOld, lastError, operatorNote: noteOf('before') },
       { key: single, lastError, operatorNote: noteOf('one') },
       { key: inBatch, lastError, operatorNote: noteOf('"all" 📪') },
       { key: untried, lastError: null, operatorNote: noteOf('"all" 📪') },
     ]
     for (const call of stopped) {
       expect(await show(call.key)).toMatchObject({ ...call, state: 'failed' })
-      expect(await showInOld(call.key)).toMatchObject({ state: 'failed', reason: call.operatorNote })
+      expect(await showInOld(call.key)).toMatchObject({ ...call, state: 'failed', reason: call.operatorNote })
       for (const paging of [[], ['--all']])
         expect((await ours.run('call', 'list', 'mailer', ...paging))['calls']).toContainEqual(
           expect.objectContaining(call),
@@ -68,8 +68,8 @@ test.skipIf(!hasCommit(previousCommit)).for(['LMDB', 'PostgreSQL', 'MariaDB', 'M
     await ours.stop()
 
     await old('start', database)
-    for (const { key, operatorNote } of stopped)
-      expect(await showInOld(key)).toMatchObject({ state: 'failed', reason: operatorNote })
+    for (const call of stopped)
+      expect(await showInOld(call.key)).toMatchObject({ ...call, state: 'failed', reason: call.operatorNote })
     expect(await old('run', 'call', 'list', 'mailer')).toMatchObject({ failed: 4 })
     await old('run', 'call', 'retry', 'mailer', single)
     await expect.poll(() => showInOld(single)).toMatchObject({ state: 'waiting', reason: lastError })

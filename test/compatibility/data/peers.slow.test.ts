@@ -175,13 +175,18 @@ describe.skipIf(!canRun).each(['server', ...names])(`%s runs ${previousVersion}`
     })
   })
 
-  test.runIf(oldPart === 'stock')('the previous release starts on a database that is marked as a copy', async () => {
+  test.runIf(oldPart === 'stock')('the previous release obeys the mark of a copy until it is cleared', async () => {
     await services.stock.kill()
     const resource = postgresResource({ connectionString: databaseOf('stock').url })
     await resource.start({ participant: participantName('stock') })
     await setCopyMark(resource, true).finally(() => resource.stop())
-    await startService('stock')
-    expect(await step('request')).toBe('committed')
+    const starting = startService('stock')
+    await services.stock.line(/separate copies/)
+    expect(await step('request')).not.toBe('committed')
+    const accept = ['store', 'accept', 'stock', '--database', 'STOCK', '--yes']
+    expect(await run(currentRelease, accept, { STOCK: databaseOf('stock').url })).toMatch(/^Accepted/)
+    await starting
+    await expect.poll(() => step('request')).toBe('committed')
   })
 
   test('the locks of a killed caller are released long before its time limit', async () => {

@@ -20,11 +20,11 @@ const root: string = join(import.meta.dirname, '..', '..', '..')
 /** The commits of the releases whose code tests run. */
 export const commits = {
   '0.4.0': 'd049d837', // writes stores that must still open
-  '0.12.0': 'a4ab235ac',
+  '0.13.0': '2065563ff',
 } as const
 
 /** The release from which a rolling upgrade works, and whose documented programs must still run. */
-export const previousVersion = '0.12.0'
+export const previousVersion = '0.13.0'
 export const previousCommit: string = commits[previousVersion]
 
 /** Whether this clone has a commit. A shallow clone has only the newest ones. */
