@@ -37,6 +37,9 @@ export class Spoiled extends Error {
   readonly code: string = reasonCodes.snapshotSpoiled
 }
 
+/** The steps of an attempt have taken longer than commits may be held back. */
+export class TooSlow extends Spoiled {}
+
 /** One attempt, which has its own id and branches. */
 export interface Attempt {
   readonly context: ClientContext
@@ -86,7 +89,7 @@ export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
       runStep<ReopenReply>(attempt, 'reopen', stepsEndAtMs(attempt)),
     ])
     if (answer.kind === 'ended')
-      throw new Spoiled(`its steps took longer than ${plan.maxPauseMs} ms, or the leader changed.`)
+      throw new TooSlow(`its steps took longer than ${plan.maxPauseMs} ms, or the leader changed.`)
     if (answer.kind === 'unapplied') {
       const holder = plan.participants[lists.findIndex((list) => list.includes(answer.transaction))]
       throw new Spoiled(`${holder} has not applied the transaction ${answer.transaction}, which may be committed.`)
@@ -121,7 +124,7 @@ async function callAll<T>(
   const timer =
     endsAtMs === undefined
       ? undefined
-      : clock.after(endsAtMs - clock.nowMs(), () => timeout.reject(new Spoiled(describe())))
+      : clock.after(endsAtMs - clock.nowMs(), () => timeout.reject(new TooSlow(describe())))
   const replies = plan.participants.map(async (participant) => {
     const value = await call(
       participant,

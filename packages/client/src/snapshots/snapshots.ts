@@ -7,13 +7,16 @@ import { ClientError, isTransactionAborted, type TransactionAborted } from '../c
 import { InteractiveTransaction } from '../interactive-transaction.ts'
 import type { ClientContext, Group } from '../requests/group.ts'
 import { TransactionState } from '../transaction-state.ts'
-import { type Attempt, openSnapshot, runStep, Spoiled } from './open-snapshot.ts'
+import { type Attempt, openSnapshot, runStep, Spoiled, TooSlow } from './open-snapshot.ts'
 import { neverCommitted, type Snapshot, type SnapshotPlan, type SnapshotResult } from './snapshot-api.ts'
 
 /** The first pause between two attempts. */
 const backoffFromMs = 20
 /** The longest pause between two attempts. */
 const maxBackoffMs = 1_000
+
+/** The steps that pin the read views have two deadlines, each of three times `maxPauseMs`. */
+const maxPausesOfSteps = 6
 
 interface Run<T> extends SnapshotPlan {
   readonly work: (snapshot: Snapshot) => Promise<T> | T
@@ -30,8 +33,8 @@ interface Progress {
   waiting?: string
   /** Why the previous attempt failed. */
   failure?: string
-  /** Whether any attempt has reached the `pinning` stage. */
-  wasPinning?: boolean
+  /** Whether a longer pause could have prevented that failure. */
+  wasTooSlow?: boolean
 }
 
 /** The client's part of snapshots. A snapshot is an interactive transaction that is never committed. */
@@ -59,11 +62,12 @@ export class Snapshots {
     const progress: Progress = { stage: 'joining' }
     for (let attempts = 1; ; attempts += 1) {
       await this.#group.refreshEpoch(true)
+      const attemptAtMs = clock.nowMs()
       try {
         return { ...(await this.#attempt(run, progress)), attempts }
       } catch (error) {
         if (progress.stage === 'reading' || run.signal?.aborted || !isTransactionAborted(error)) throw error
-        progress.failure = failureOf(error, progress, run)
+        noteFailure(error, progress, run, clock.nowMs() - attemptAtMs)
         const waitMs = backoffMs(backoffFromMs, attempts - 1, maxBackoffMs) * (0.5 + random.fraction())
         if (clock.nowMs() + waitMs + run.maxPauseMs >= run.endsAtMs) {
           const limit = `${Math.round(run.endsAtMs - run.begunAtMs)} ms (budgetMs)`
@@ -116,7 +120,6 @@ export class Snapshots {
         // writers.
         await runStep(attempt, 'join')
         progress.stage = 'pinning'
-        progress.wasPinning = true
         const { marks, heldMs } = await openSnapshot(attempt)
         state.checkNotAborted()
         opened.resolve()
@@ -132,8 +135,26 @@ export class Snapshots {
   }
 }
 
-function pauseAdvice({ wasPinning }: Progress, plan: SnapshotPlan): string {
-  if (!wasPinning || plan.maxPauseMs >= longestPauseMs) return ''
+/**
+ * Records why an attempt could not be opened.
+ * @throws ClientError if another attempt is useless
+ */
+function noteFailure(error: TransactionAborted, progress: Progress, plan: SnapshotPlan, attemptMs: number): void {
+  const { code } = error.reason
+  const isCutShort = code === reasonCodes.budgetSpent
+  // Slow steps would have timed out by now, so a service or the leader has gone down since.
+  if (isCutShort && progress.wasTooSlow && attemptMs > maxPausesOfSteps * plan.maxPauseMs) {
+    delete progress.failure
+    progress.wasTooSlow = false
+  }
+  progress.failure = failureOf(error, progress, plan)
+  if (!isCutShort)
+    progress.wasTooSlow =
+      error.cause instanceof Spoiled ? error.cause instanceof TooSlow : code === reasonCodes.snapshotSpoiled
+}
+
+function pauseAdvice({ wasTooSlow }: Progress, plan: SnapshotPlan): string {
+  if (!wasTooSlow || plan.maxPauseMs >= longestPauseMs) return ''
   return ` If a database is far from its service, raise maxPauseMs, up to ${longestPauseMs}.`
 }
 

@@ -91,9 +91,11 @@ function whyFailed(error: unknown, failing: Failing): Reason {
   }
   const message = `${participant}.${operation} failed: ${describeError(error)}`
   const advice = 'Add its class to the option refusals, so that callers receive its message and its HTTP status.'
+  // As a refusal, this class would also make an outage of a called service final, and start a compensation.
+  const isAbort = Object(error).code === 'transaction-aborted'
   return {
     code: reasonCodes.operationFailed,
-    message: refusingStatus(error) === undefined ? message : appendMessage(message, advice),
+    message: refusingStatus(error) === undefined || isAbort ? message : appendMessage(message, advice),
     retryable: false,
     ...exceptionOf(error),
   }
