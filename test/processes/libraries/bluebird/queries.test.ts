@@ -15,16 +15,16 @@ const end = new AsyncDisposableStack()
 afterAll(() => end.disposeAsync())
 const { path: folder } = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-bluebird-')))
 
+const early = exportedCopy(folder, 'early')
+
 // These callbacks are added before the start, and wait until a test wakes them.
 const request = new AsyncLocalStorage<string>()
 const wake = { queue: (): void => {}, callback: (_error: null): void => {}, withoutTransaction: (): void => {} }
 const writeNote = async (): Promise<unknown> => await shop.insert(7)
 const earlier = {
-  queue: new Bluebird<void>((resolve) => (wake.queue = resolve)).then(writeNote),
-  callback: Bluebird.fromCallback((done) => (wake.callback = done)).then(writeNote),
-  withoutTransaction: new Bluebird<void>((resolve) => (wake.withoutTransaction = resolve)).then(() =>
-    request.getStore(),
-  ),
+  queue: new early<void>((resolve) => (wake.queue = resolve)).then(writeNote),
+  callback: early.fromCallback((done) => (wake.callback = done)).then(writeNote),
+  withoutTransaction: new early<void>((resolve) => (wake.withoutTransaction = resolve)).then(() => request.getStore()),
 }
 
 const shop = await startShop(end, 'postgres')
@@ -91,7 +91,7 @@ const withHooks = exportedCopy(folder, 'with-hooks')
 withHooks.config({ asyncHooks: true, cancellation: true })
 
 describe.each([
-  ['the copy that was loaded before the start', Bluebird],
+  ['a copy that was loaded before the start', early],
   ['a later copy with asyncHooks', withHooks],
 ])('%s', (_, copy) => {
   test.each(Object.entries(forms))('overlapping requests keep their transactions in %s', (_name, form) =>
