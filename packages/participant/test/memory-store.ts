@@ -12,7 +12,8 @@ import {
   type TroubleCode,
 } from '@verdict/protocol'
 import type { LockWaitSource } from '../src/contract/lock-waits.ts'
-import type { BranchNote, CommitNote, HeldRow, OpenBranch, Resource } from '../src/contract/resource.ts'
+import type { BranchNote, CommitNote, OpenBranch } from '../src/contract/open-branch.ts'
+import type { HeldRow, Resource } from '../src/contract/resource.ts'
 import type {
   BranchKey,
   Collected,

@@ -1,12 +1,11 @@
 /** Events and deferred calls of services that share one process. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { EventEmitter } from 'node:events'
-import { createServer, request } from 'node:http'
+import { createServer } from 'node:http'
 import { emitAfterCommit, outside } from '@verdict/client'
-import { watchEscapes } from '@verdict/context'
 import { type DeferredCallContext, refuse } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { listen } from '../../http/test/network.ts'
 import { AmbientStore } from '../../testing/test/ambient-store.ts'
 import { startService } from '../src/index.ts'
@@ -102,17 +101,17 @@ async function deferred(work: () => Promise<unknown>): Promise<unknown> {
 }
 
 describe('a transaction in a deferred call', () => {
-  test.each(['transaction', 'join'] as const)('is refused by %s, which names the form that works', async (method) => {
-    const error = await deferred(async () => await orders[method](() => undefined))
-    expect(String(error)).toContain('outside(() => verdict.join(…, { idempotencyKey: key }))')
+  test('is refused by transaction, which names the forms that work', async () => {
+    const error = await deferred(async () => await orders.transaction(() => undefined))
+    expect(String(error)).toMatch(/only in outside\(.*use verdict\.join/)
   })
 
-  test('gets the same advice if it has a key, but lacks outside', async () => {
+  test('is refused by a join with a key, which names outside', async () => {
     const error = await deferred(async () => await orders.join(() => undefined, { idempotencyKey: 'k' }))
-    expect(String(error)).toContain('outside(() => verdict.join(…, { idempotencyKey: key }))')
+    expect(String(error)).toMatch(/needs no idempotencyKey in a deferred call.*outside\(/)
   })
 
-  test('commits once in that form, although the call is retried', async () => {
+  test('commits once with outside and a key, although the call is retried', async () => {
     const retried = Promise.withResolvers<void>()
     const release = step(() => store.add('released'))
     const expire = step(async ({ key, attempt }) => {
@@ -148,29 +147,6 @@ describe('a transaction in a deferred call', () => {
     expect(await twoSteps('two keys', (key, n) => `${key}/${n}`)).toEqual([2, undefined])
     expect(await twoSteps('key of the data', () => 'invoice:7')).toEqual([1, undefined])
   })
-})
-
-type Send = (url: string, options: { method: string; headers?: Record<string, string> }) => Promise<unknown>
-
-const sendByNode: Send = (url, options) =>
-  new Promise((resolve) => request(url, options, (response) => resolve(response.resume())).end())
-
-test.each<[string, Send]>([
-  ['POST', fetch],
-  ['PATCH', sendByNode],
-])('the checks for escapes report only a plain %s of a deferred call to a declared service', async (method, send) => {
-  await deferred(() => send(stockUrl, { method }))
-  const watch = watchEscapes('warn')
-  onTestFinished(() => watch?.stop())
-  await watch?.ready
-  await deferred(() => send(stockUrl, { method: 'GET' }))
-  await deferred(() => send(`${origin}/webhook`, { method }))
-  await deferred(() => send(stockUrl, { method, headers: { 'Idempotency-Key': 'a key' } }))
-  await deferred(() => outside(() => send(stockUrl, { method })))
-  expect(warnings).toEqual([])
-  await deferred(() => send(stockUrl, { method }))
-  const expected = `^VERDICT_ESCAPE: .*orders.run sends a ${method} request to stock.*repeats it`
-  expect(warnings).toEqual([expect.stringMatching(expected)])
 })
 
 describe('a service whose operation the transaction has called', () => {

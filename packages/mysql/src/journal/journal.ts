@@ -2,7 +2,16 @@
 // branch/branch.ts).
 import { randomBytes } from 'node:crypto'
 import type { BranchNote, Mode } from '@verdict/participant'
-import type { Digest, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
+import {
+  type Digest,
+  digestOf,
+  makeToken,
+  noBranches,
+  type ParticipantName,
+  type Payload,
+  type Token,
+  type TransactionId,
+} from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
 import { isFlushing } from '../server/flush-settings.ts'
 import { isWritable } from '../server/read-only.ts'
@@ -24,7 +33,10 @@ export function newBranchName(prefix: string): string {
   return `${prefix}${randomBytes(branchNameBytes).toString('hex')}`
 }
 
-/** The prefix of the names of transactions in which deferred calls are made. They have no row in the journal. */
+/**
+ * The prefix of the names of transactions that end a deferred call without running it. They have no row in the journal.
+ * Instances of 0.13.0 also run their attempts under it.
+ */
 export function callPrefix(participant: ParticipantName): string {
   return `verdict-call_${participant}_`
 }
@@ -61,6 +73,27 @@ export function insertRow(
     `insert into ${connection.database}.verdict_branch (id, participant, state, mode, digest, token, xa, history, results, trace)
       select ?, ?, 'committed', ?, ?, ?, ?, ?, ?, ? from dual where ${isWritable(connection.kind)} and (not ? or ${isFlushing})${mode === 'lone' ? ` and ${passGate(gate)}` : ''}`,
     [...values, connection.isDurable],
+    operations.insertRow,
+  )
+}
+
+/** The token in the row of an attempt that commits alone. The tokens of branches are random. */
+export const attemptToken: Token = makeToken(new Uint8Array(12))
+
+/**
+ * Writes the row with which recovery completes the local commit of an attempt on MariaDB. No other service depends on
+ * that commit, so it does not pass the gate of snapshots.
+ */
+export function insertAttemptRow(
+  connection: Connection,
+  participant: ParticipantName,
+  id: TransactionId,
+  xa: string,
+): Promise<number> {
+  return connection.change(
+    `insert into ${connection.database}.verdict_branch (id, participant, state, mode, digest, token, xa, history)
+      values (?, ?, 'committed', 'lone', ?, ?, ?, ?)`,
+    [id, participant, digestOf(id, noBranches), attemptToken, xa, connection.history],
     operations.insertRow,
   )
 }

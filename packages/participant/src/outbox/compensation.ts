@@ -15,7 +15,8 @@ import {
   undoKey,
   withLastError,
 } from '@verdict/protocol/internal'
-import type { CallTry, DeferredCallStore, FoundCall, NewCall } from '../contract/deferred-call-store.ts'
+import type { CallTry, DeferredCallStore, FoundCall } from '../contract/deferred-call-store.ts'
+import type { NewCall } from '../contract/new-call.ts'
 import type { OpenOptions } from '../contract/open-options.ts'
 import { Refusal } from '../contract/refusal.ts'
 import type { OutboxContext } from './host.ts'

@@ -27,7 +27,8 @@ import {
   termsOf,
 } from '@verdict/protocol/internal'
 import { localName } from '../context/local-code.ts'
-import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
+import type { DeferredCallStore } from '../contract/deferred-call-store.ts'
+import type { NewCall } from '../contract/new-call.ts'
 import { isRefusal, Refusal } from '../contract/refusal.ts'
 import type { Run } from '../contract/run.ts'
 import { compensationJobs, relayRefusal } from './compensation.ts'

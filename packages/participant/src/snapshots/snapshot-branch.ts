@@ -17,7 +17,8 @@ import {
   snapshotOperation,
   snapshotSteps,
 } from '@verdict/protocol/internal'
-import { type OpenBranch, type Resource, ResourceRefusal } from '../contract/resource.ts'
+import type { OpenBranch } from '../contract/open-branch.ts'
+import { type Resource, ResourceRefusal } from '../contract/resource.ts'
 import type { BranchSnapshot } from '../contract/snapshot.ts'
 
 /** The reason of an operation that defers a call or registers a callback in a snapshot. */

@@ -1,5 +1,4 @@
-import { protocolErrors } from '../model/protocol-error.ts'
-import { reasonCodes } from '../model/reason.ts'
+import { isVerdictCode } from '../model/code-kinds.ts'
 import { otherLabel } from './names.ts'
 
 /** Values of one label. Each makes a series that is never deleted, and operators choose the names of participants. */
@@ -20,12 +19,10 @@ export class BoundedLabel {
   }
 }
 
-const protocolCodes: ReadonlySet<string> = new Set([...Object.values(reasonCodes), ...Object.keys(protocolErrors)])
-
 /**
  * A code as `error.type` of a metric. Codes of the protocol stay; those of operations are unbounded, and become
  * `_OTHER`.
  */
 export function codeLabel(code: string): string {
-  return protocolCodes.has(code) ? code : otherLabel
+  return isVerdictCode(code) ? code : otherLabel
 }

@@ -177,14 +177,15 @@ describe('join', () => {
     expect(await rows()).toEqual({ orders: 0, stock: 0, ledger: 1 })
   })
 
-  test('is refused in a deferred call, with a remedy that works', async () => {
-    const { client, rows, errors } = await start(three)
-    await client.transaction((tx) => tx.after<Service>('orders').run(step(() => outside(() => reserve(client)))))
+  test('takes part in a deferred call, unless it is in outside', async () => {
+    const { client, rows } = await start(three)
+    const failAfter = (work: () => Promise<unknown>): number =>
+      step(() => work().then(() => Promise.reject(refuse('no'))))
+    await client.transaction((tx) => tx.after<Service>('orders').run(failAfter(() => reserve(client))))
+    expect(await rows()).toEqual({ orders: 0, stock: 0, ledger: 0 })
+    await client.transaction((tx) => tx.after<Service>('orders').run(failAfter(() => outside(() => reserve(client)))))
     expect(await rows()).toEqual({ orders: 0, stock: 1, ledger: 1 })
-    const work = vi.fn<() => void>()
-    await client.transaction((tx) => tx.after<Service>('orders').run(step(() => client.join(work))))
-    await rows()
-    expect(work).not.toHaveBeenCalled()
-    expect(errors[0]).toMatch(/orders\.run called verdict\.join in a deferred call.*outside\(\(\) => verdict\.join/)
+    await client.transaction((tx) => tx.after<Service>('orders').run(step(() => reserve(client))))
+    expect(await rows()).toEqual({ orders: 0, stock: 2, ledger: 2 })
   })
 })

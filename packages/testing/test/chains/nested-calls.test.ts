@@ -291,13 +291,13 @@ describe('a call that cannot be delegated (C6)', () => {
     ['turns the error into a refusal', soldOut],
   ]
 
-  test.each(handlers)('fails a deferred call that %s, and starts no compensation', async (_, handle) => {
-    const { client, rows, errors, jobs } = await start(three)
-    const otherwise = client.call<Service>('ledger').run(step(write))
+  test.each(handlers)('fails a deferred call whose database cannot prepare, and that %s', async (_, handle) => {
+    const { client, rows, errors, jobs } = await start({ ...three, orders: { ...open, cannotPrepare: true } })
+    const otherwise = client.call<Service>('orders').run(step(write))
     const work = step((orders) => writeThen('stock', write)(orders).catch(handle))
     await client.transaction((tx) => tx.after<Service>('orders', { otherwise }).run(work))
     expect(await rows()).toEqual(nothing)
-    expect(errors[0]).toContain('A deferred call belongs to no transaction. Defer this call too')
+    expect(errors[0]).toContain('Its database cannot prepare transactions')
     expect(await jobs('orders')).toMatchObject({
       waiting: 0,
       failed: 1,

@@ -42,6 +42,8 @@ export interface ServiceOptions extends Pick<Definition, 'callers' | 'around' | 
   /** A database that the transaction callback can use directly. */
   readonly store?: AmbientStore
   readonly settings?: Partial<ParticipantSettings>
+  /** Makes its database one that has no prepared transactions. */
+  readonly cannotPrepare?: boolean
 }
 
 /** A service that accepts calls from all others. */
@@ -64,8 +66,15 @@ export async function start<Name extends string>(
   const onEvent = (event: ParticipantEvent): void => {
     if (event.kind === 'failed') errors.push(String(event.error))
   }
-  const serve = async (name: string, { settings = {}, store, ...more }: ServiceOptions) => {
+  const serve = async (name: string, { settings = {}, store, cannotPrepare, ...more }: ServiceOptions) => {
     const memory = memoryResource(memoryDatabase())
+    if (cannotPrepare) {
+      const startResource = memory.start.bind(memory)
+      memory.start = async (context) => ({
+        ...(await startResource(context)),
+        cannotPrepare: 'it has no room for them',
+      })
+    }
     const operations = { run: (n: number, context: Context) => steps[n]?.(context) }
     const participant = defineParticipant({ ...more, name, resource: store?.resource ?? memory, operations })
     running.add(await participant.serve({ world, onEvent, settings }))
