@@ -1,12 +1,13 @@
 // Runs each program on a copy of Bluebird that Verdict has bound, and on one that it cannot reach.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { mkdtempDisposableSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { startInProcess } from '@verdict/testing'
+import { memoryResource, startInProcess } from '@verdict/testing'
 import Bluebird from 'bluebird'
-import { startService } from 'verdict'
+import { defineParticipant, startService } from 'verdict'
 import { afterAll, expect, test } from 'vitest'
 import { exportedCopy } from './copies.ts'
 
@@ -16,7 +17,7 @@ type Log = (entry: unknown) => void
 const end = new AsyncDisposableStack()
 afterAll(() => end.disposeAsync())
 const { path: folder } = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-bluebird-')))
-end.use(await startInProcess())
+const { world } = end.use(await startInProcess())
 end.use(await startService({ name: 'shop', signals: [] }))
 
 /** An object that logs each read and each call of its `then`. */
@@ -100,12 +101,24 @@ test.each(Object.entries(programs))('binding a copy does not change %s', async (
   expect(await logOf(exportedCopy(folder, name), program)).toEqual(expected)
 })
 
+function contextsOfTwoRequests(copy: Copy): Promise<unknown[]> {
+  const request = new AsyncLocalStorage<string>()
+  return Promise.all(['a', 'b'].map((name) => request.run(name, () => copy.resolve().then(() => request.getStore()))))
+}
+
 test('a service without a database binds a copy, and a second start does not bind it again', async () => {
   const copy = exportedCopy(folder, 'bound once')
-  const request = new AsyncLocalStorage<string>()
-  const found = ['a', 'b'].map((name) => request.run(name, () => copy.resolve().then(() => request.getStore())))
-  expect(await Promise.all(found)).toEqual(['a', 'b'])
+  expect(await contextsOfTwoRequests(copy)).toEqual(['a', 'b'])
   const bound: unknown = Reflect.get(copy.prototype, '_then')
   await using _second = await startService({ name: 'stock', signals: [] })
   expect(Reflect.get(copy.prototype, '_then')).toBe(bound)
+})
+
+test('a participant without a client binds the copies in the module cache', async () => {
+  // No channel announces this copy, as under Jest.
+  const copy = Bluebird.getNewLibraryCopy()
+  Reflect.set(createRequire(import.meta.url).cache, join(folder, 'unannounced.cjs'), { exports: copy })
+  expect(await contextsOfTwoRequests(copy)).toEqual(['a', 'a'])
+  await using _serving = await defineParticipant({ name: 'stock', resource: memoryResource() }).serve({ world })
+  expect(await contextsOfTwoRequests(copy)).toEqual(['a', 'b'])
 })
