@@ -83,6 +83,24 @@ test.each([29, 30])('under Jest %i, Verdict is in strict mode and binds Bluebird
   expect(await runJest(version, files)).toMatchObject({ numPassedTestSuites: 2 })
 })
 
+test('a query from a copy of Bluebird that Jest loads after the start is refused', async () => {
+  const file = write(
+    'late-bluebird.test.cjs',
+    `test('refusal', async () => {
+      const pool = new (require('pg').Pool)({ connectionString: process.env.DATABASE_URL })
+      const inProcess = await require('verdict/testing').startInProcess({ participants: {} })
+      const verdict = await require('verdict').startService({ name: 'late', database: pool, signals: [] })
+      const query = async () => void (await require('bluebird').resolve().then(() => pool.query('select 1')))
+      const message = await verdict.transaction(query).catch((error) => error.message)
+      await verdict.stop()
+      await inProcess.stop()
+      await pool.end()
+      expect(message).toContain('A query was sent from a callback of a copy of Bluebird')
+    })`,
+  )
+  expect(await runJest(30, [file])).toMatchObject({ numPassedTestSuites: 1 })
+})
+
 test('the suite passes under Vitest', async () => {
   const file = write('vitest.test.mjs', importSuite, `suite(await import('vitest'), ${mocks['nock 15']})`)
   expect(await runVitest(file)).toContain('6 passed')
