@@ -1,5 +1,5 @@
 import { GroupClient } from '@verdict/admin'
-import { type DeferredCallStore, defineParticipant, type NewCall } from '@verdict/participant'
+import { type BulkCallStore, type DeferredCallStore, defineParticipant, type NewCall } from '@verdict/participant'
 import {
   type CallKey,
   callsOperation,
@@ -9,12 +9,14 @@ import {
   type ParticipantContract,
   participantName,
 } from '@verdict/protocol'
-import { callKey, decodeCallsRequest, maxCallsPerPage } from '@verdict/protocol/internal'
+import { callKey, decodeCallsRequest, maxCallsPerPage, withLabel } from '@verdict/protocol/internal'
 import { systemRandom } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { requestCalls } from '../../testing/test/operator.ts'
 import type { CallList } from '../src/commands/call-list.ts'
+import { viewCalls } from '../src/console/calls-page.ts'
+import type { SubjectOptions } from '../src/console/subject.ts'
 import { runProgram } from '../src/program.ts'
 
 const resource = memoryResource()
@@ -110,6 +112,52 @@ test('the default list shows stranded calls beside 60 failed ones, with the reas
   expect(keysIn(await list('--older-than', '2 Days'))).toEqual([unknown])
   expect(keysIn(await list('--foreign'))).toEqual([foreign])
   expect((await run('list', 'mailer', '--operation', 'mailer.send')).err).toContain('try --operation send.')
+})
+
+test('an operator finds a call by a part of its label, in the command line and in the console', async () => {
+  const [key = ''] = await failed(1, { trace: withLabel(undefined, 'Payout <4711>') })
+  await Promise.all([failed(1, { trace: withLabel(undefined, 'payout 4712') }), failed(1)])
+  expect(await list('--about', ' "payout <4711" ')).toMatchObject({
+    matching: 1,
+    calls: [{ key, about: 'Payout <4711>' }],
+  })
+  expect((await list()).calls.filter(({ about }) => about === null)).toHaveLength(1)
+  expect((await run('list', 'mailer')).out).toMatch(new RegExp(`ABOUT[^]*${key} +send +Payout <4711> +failed`))
+  const { out } = await run('show', 'mailer', key)
+  expect(out).toContain('\nabout: Payout <4711>\n')
+  expect(out).not.toContain('trace:')
+  expect(await run('list', 'mailer', '--about', ' ')).toMatchObject({ code: 2 })
+
+  const view = (query: Record<string, string>) =>
+    viewCalls('mailer', {
+      run: (_, ...args) => run(...args),
+      group: 'main',
+      query: new URLSearchParams(query),
+    } as SubjectOptions)
+  const found = await view({ about: '4711' })
+  expect(found.body.text).toMatch(/Showing 1 of 1 call.*Payout &#60;4711&#62;/s)
+  expect(found.offers).toEqual([]) // the command would retry the other failed calls too
+  expect((await view({ key })).body.text).toContain('Payout &#60;4711&#62;')
+})
+
+test.each([['stop', ...signed], ['discard', ...signed], ['retry']])(
+  '%s takes no part of a label',
+  async (command, ...more) => {
+    await Promise.all([stored(1, {}), failed(1)])
+    expect(await run(command, 'mailer', '--operation=send', '--about=47', '--yes', ...more)).toMatchObject({ code: 2 })
+    expect(await list()).toMatchObject({ waiting: 1, failed: 1 })
+  },
+)
+
+test('a search by label is refused if a custom store ignores that condition', async () => {
+  await failed(1)
+  const bulk = store.bulk as BulkCallStore
+  const search = bulk.search.bind(bulk)
+  vi.spyOn(bulk, 'search').mockImplementation(({ about: _, ...filter }, ...others) => search(filter, ...others))
+  expect(await run('list', 'mailer', '--about=4711')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('cannot search deferred calls by their label'),
+  })
 })
 
 test('pages and --all list every call once, also if long reasons do not fit into one reply', async () => {

@@ -218,7 +218,8 @@ describe('a job whose first attempt was interrupted', () => {
     const send: Handlers[string] = (_, { attempt }) => seen.push([attempt, failures.map(({ error }) => String(error))])
     const { defer, failures } = await serve({ send }, { store, settings })
     await defer('send')
-    await eventually(() => expect(seen).toEqual([[2, [expect.stringContaining('started but never finished')]]]))
+    const report = expect.stringMatching(/An attempt started but never finished.* is being retried\.$/)
+    await eventually(() => expect(seen).toEqual([[2, [report]]]))
   })
 
   test('fails without running again if it has only one attempt', async () => {

@@ -23,7 +23,7 @@ export type OperatedOutbox = {
   run(...args: string[]): Promise<Record<string, unknown>>
 }
 
-function resourceAt(database: string): Resource<object> {
+export function resourceAt(database: string): Resource<object> {
   if (database.startsWith('postgres')) return postgres({ connectionString: database })
   if (database.startsWith('mysql')) return mysql({ uri: database, allowRepeatableRead: true })
   return lmdb({ path: database, durability: 'weak' })

@@ -1,8 +1,9 @@
 import { typedName } from '@verdict/admin'
-import type { CallFilter } from '@verdict/protocol'
+import { type CallFilter, maxTextLength } from '@verdict/protocol'
 import { maxDueForMs } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { searchText } from '../requests/typed-ids.ts'
 
 type State = NonNullable<CallFilter['state']>
 
@@ -14,6 +15,7 @@ export interface FilterOptions {
   /** In ms. */
   readonly olderThan?: number
   readonly foreign?: true
+  readonly about?: string
 }
 
 /** Adds the options that select deferred calls. `states` are those that the command can act on. */
@@ -48,14 +50,27 @@ export function failedOption(): Option {
   return new Option('--failed', 'the same as --state failed').conflicts('state')
 }
 
+/** Only `list` has this option, because a change of the calls of `payout 47` must not reach those of `payout 4711`. */
+export function aboutOption(): Option {
+  return new Option('--about <text>', 'only calls whose label contains this text, in any case').argParser(once(label))
+}
+
 /** The filter that the options describe. Undefined if none of them was given. */
-export function filterOf({ state, failed, operation, olderThan, foreign }: FilterOptions): CallFilter | undefined {
+export function filterOf({
+  state,
+  failed,
+  operation,
+  olderThan,
+  foreign,
+  about,
+}: FilterOptions): CallFilter | undefined {
   const filter = {
     ...(failed && { state: 'failed' as const }),
     ...(state !== undefined && { state }),
     ...(operation !== undefined && { operation }),
     ...(olderThan !== undefined && { dueForMs: olderThan }),
     ...(foreign && { isForeign: true }),
+    ...(about !== undefined && { about }),
   }
   return Object.keys(filter).length === 0 ? undefined : filter
 }
@@ -80,6 +95,12 @@ function operation(text: string): string {
   const name = envText(text)
   if (name !== '') return name
   throw new InvalidArgumentError('Expected the name of an operation.')
+}
+
+function label(typed: string): string {
+  const text = searchText(typed)
+  if (text !== '' && text.length <= maxTextLength) return text
+  throw new InvalidArgumentError(`Expected a part of a label, with 1 to ${maxTextLength} characters.`)
 }
 
 const units: readonly (readonly [spelling: RegExp, ms: number])[] = [

@@ -38,6 +38,7 @@ export interface CallList {
   readonly calls: readonly (CallReasons & {
     readonly key: string
     readonly operation: string
+    readonly about: string | null
     readonly state: MatchingCall['state']
     readonly tries: number
     /** Time of the next attempt, if the call is waiting. */
@@ -102,7 +103,7 @@ function adviceOn(
   const advice: string[] = []
   if (calls.length < waiting + failed)
     advice.push(
-      `These are ${calls.length} of ${waiting + failed} calls. To see the others, add --all, or filter with --state and --operation.`,
+      `These are ${calls.length} of ${waiting + failed} calls. To see the others, add --all, or filter with --state, --operation and --about.`,
     )
   if (failed > 0) advice.push(`To retry the failed calls: ${program()} call retry ${participant} --failed`)
   if (foreign > 0)
@@ -115,8 +116,8 @@ function adviceOn(
 
 /** A call as the JSON output has it. */
 export function showCall(call: MatchingCall): CallList['calls'][number] {
-  const { key, operation, state, tries, due, group, notes = [] } = call
-  return { key, operation, state, tries, due: due.toISOString(), group, ...reasonsOf(call), notes }
+  const { key, operation, about = null, state, tries, due, group, notes = [] } = call
+  return { key, operation, about, state, tries, due: due.toISOString(), group, ...reasonsOf(call), notes }
 }
 
 /** A call that was retried keeps an operator's note until its next attempt, but the note no longer applies. */
@@ -149,16 +150,18 @@ export const noteTexts: Readonly<Record<string, string>> = {
 } satisfies Record<CallList['calls'][number]['notes'][number], string>
 
 /**
- * A table of calls after an empty line, or nothing if there is no call. It has the column NOTE only if some call has a
- * note.
+ * A table of calls after an empty line, or nothing if there is no call. It has the columns ABOUT, NOTE and OPERATOR
+ * only if some call needs them.
  */
 export function describeCalls(calls: CallList['calls'], nowMs: number, paint: Paint): string {
   if (calls.length === 0) return ''
+  const hasLabels = calls.some(({ about }) => about !== null)
   const hasNotes = calls.some(({ notes }) => notes.length > 0)
   const hasOperators = calls.some(({ operatorNote }) => operatorNote !== null)
   const columns = [
     { title: 'CALL' },
     { title: 'OPERATION' },
+    ...(hasLabels ? [{ title: 'ABOUT' }] : []),
     { title: 'STATE' },
     { title: 'TRIES', align: 'right' },
     { title: 'DUE IN', align: 'right' },
@@ -169,6 +172,7 @@ export function describeCalls(calls: CallList['calls'], nowMs: number, paint: Pa
   const rows = calls.map((call) => [
     call.key,
     call.operation,
+    ...(hasLabels ? [call.about ?? '-'] : []),
     { text: stateOf(call), style: stateOf(call) === 'failed' ? 'red' : 'yellow' } as const,
     String(call.tries),
     call.state === 'waiting' ? describeDue(Date.parse(call.due) - nowMs) : '-',

@@ -14,7 +14,7 @@ import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'
 import { typedCallKey } from '../requests/typed-ids.ts'
 import { changeMatching } from './call-batches.ts'
-import { type FilterOptions, failedOption, filterOf, withFilterOptions } from './call-filter.ts'
+import { aboutOption, type FilterOptions, failedOption, filterOf, withFilterOptions } from './call-filter.ts'
 import { type CallReasons, type ListOptions, listCalls, reasonsOf, stateOf } from './call-list.ts'
 import {
   type DecisionOptions,
@@ -31,6 +31,7 @@ export interface CallDetails extends CallReasons {
   readonly participant: string
   readonly key: string
   readonly operation: string
+  readonly about: string | null
   readonly state: ShownCall['state']
   readonly tries: number
   /** Whether the last attempt has started and not finished. */
@@ -63,10 +64,14 @@ export function defineCallCommand(calls: Command, context: CommandContext): void
   ])
     .description("list the waiting and failed calls in a service's outbox")
     .addOption(failedOption())
+    .addOption(aboutOption())
     .option('--limit <count>', 'list this many calls, ordered by key; a page has 50 by default', positiveInteger)
     .option('--after <key>', 'list the page that follows this key')
     .addOption(new Option('--all', 'list every matching call, ordered by key').conflicts('limit'))
-    .addHelpText('after', '\nExample:\n  verdict call list mailer --state waiting --older-than 10min --all')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  verdict call list payouts --about "payout 4711"\n  verdict call list mailer --state waiting --older-than 10min --all',
+    )
     .action((participant: string, options: ListOptions) => listCalls(context, participant, options))
   withFilterOptions(
     withGroupOptions(calls.command('retry <participant> [keys...]')),
@@ -266,14 +271,15 @@ function printCall(
       'notFound',
       `The call is no longer stored in ${participant}, or the key is wrong. A call is deleted once it has completed, been compensated, or been forwarded to another service.`,
     )
-  const { due, code: _, refusal = null, traceparent = null, ...call } = shown
-  const details = { participant, ...call, due: due.toISOString(), ...reasonsOf(shown), refusal, traceparent }
+  const { due, code: _, about = null, refusal = null, traceparent = null, ...call } = shown
+  const details = { participant, ...call, about, due: due.toISOString(), ...reasonsOf(shown), refusal, traceparent }
   print(context, json, details, describeCall)
 }
 
 function describeCall({ participant, key, operation, state, tries, ...call }: CallDetails): string {
   const lines = [
     `${key}: ${operation}, ${stateOf({ ...call, state })} at ${participant}`,
+    call.about === null ? undefined : `about: ${call.about}`,
     `tries: ${tries}${call.isBegun ? ', the last one has not finished' : ''}`,
     state === 'waiting' ? `due: ${call.due}` : undefined,
     call.lastError === null ? undefined : `last reason: ${call.lastError}`,

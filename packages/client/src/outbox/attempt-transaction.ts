@@ -30,9 +30,11 @@ export async function runAttemptTransaction(
   { client, context, group }: OutboxClient,
   attempt: AttemptTransaction,
 ): Promise<AttemptOutcome> {
-  const { from, operation, endsAtMs, isSerializable, waitForCommits } = attempt
+  const { from, operation, about, endsAtMs, isSerializable, waitForCommits } = attempt
   const callback = async (tx: Transaction): Promise<void> => {
     const transaction = tx as InteractiveTransaction
+    // The name of the operation labels only this transaction, because it would be wrong for the later steps.
+    if (about === undefined) InteractiveTransaction.hideLabelFromBranches(transaction)
     if (!attempt.onBegun(transaction.transactionId)) tx.abort(attemptFailed)
     const { session } = await transaction.ownBranch(from)
     if (!(await attempt.work(InteractiveTransaction.senderOf(transaction), session))) tx.abort(attemptFailed)
@@ -40,7 +42,7 @@ export async function runAttemptTransaction(
   lanesOfWrappers.set(callback, operation)
   const options: TransactionOptions = {
     budgetMs: Math.max(1, Math.min(Math.floor(endsAtMs - context.world.clock.nowMs()), group.maxBudgetMs)),
-    about: operation.slice(0, maxLabelLength),
+    about: about ?? operation.slice(0, maxLabelLength),
     wait: 'decided',
     ...(isSerializable && { isolationLevel: 'serializable' }),
     ...(waitForCommits && { waitForCommits }),

@@ -33,6 +33,8 @@ export interface CallStatus {
   /** Whether an attempt was counted and has not ended yet. */
   readonly begun: boolean
   readonly state: CallState['state']
+  /** A status that is kept apart from its row needs the trace context only if that has a label. */
+  readonly trace?: TraceContext
 }
 
 /** Where a deferred call comes from: a transaction, or another deferred call. */
@@ -44,7 +46,6 @@ export interface CallOrigin {
 /** The row of a deferred call that is not done. */
 export interface CallRow extends CallStatus {
   readonly input: Payload
-  readonly trace?: TraceContext
   readonly undo?: Payload | undefined
   readonly reason?: Reason
 }

@@ -13,6 +13,7 @@ import type {
   TakeOptions,
 } from '@verdict/participant'
 import type { CallKey, CallReport, GroupId, PassedCall, RetriedCalls } from '@verdict/protocol'
+import { labelField } from '@verdict/protocol/internal'
 import { decode, encode } from '../codec.ts'
 import type { Change, Environment } from '../environment.ts'
 import { CallIndex } from './job-index.ts'
@@ -240,7 +241,7 @@ export class DeferredCalls {
     return found
   }
 
-  #note(key: CallKey, { input: _input, trace: _trace, undo: _undo, reason: _reason, ...status }: CallRow): void {
-    this.#index.set(key, status)
+  #note(key: CallKey, { input: _input, trace, undo: _undo, reason: _reason, ...status }: CallRow): void {
+    this.#index.set(key, trace && labelField(trace).about ? { ...status, trace } : status)
   }
 }

@@ -12,7 +12,14 @@ import {
   type Reason,
   type RetriedCalls,
 } from '@verdict/protocol'
-import { reasonFields, shareReport, statesOf, withLastError } from '@verdict/protocol/internal'
+import {
+  labelContains,
+  labelField,
+  reasonFields,
+  shareReport,
+  statesOf,
+  withLastError,
+} from '@verdict/protocol/internal'
 import { type CallRow, type CallStatus, type Calls, withoutArguments } from './job-rows.ts'
 
 // How an operator lists, finds, retries, stops and discards jobs in stores that select them in memory.
@@ -32,8 +39,15 @@ export function foundCall(key: CallKey, row: CallRow): FoundCall {
 }
 
 function shownCall(key: CallKey, call: CallStatus): Omit<ListedCall, 'state'> {
-  const { tries, forgiven, dueMs, group } = call
-  return { key, operation: shownOperation(call), tries: tries - forgiven, due: new Date(dueMs), group }
+  const { tries, forgiven, dueMs, group, trace } = call
+  return {
+    key,
+    operation: shownOperation(call),
+    tries: tries - forgiven,
+    due: new Date(dueMs),
+    group,
+    ...labelField(trace),
+  }
 }
 
 /** The operation, with the participant before it if that is another one. */
@@ -94,13 +108,14 @@ export function* matchingCalls(
   ownGroup: GroupId,
   nowMs: number,
 ): Calls<CallStatus> {
-  const { state, operation, isForeign, dueForMs } = filter
+  const { state, operation, isForeign, dueForMs, about } = filter
   const states = statesOf(filter)
   for (const one of calls) {
     const [, call] = one
     if (!states.includes(call.state) || (state === 'started' && !call.begun)) continue
     if (operation !== undefined && shownOperation(call) !== operation) continue
     if (isForeign !== undefined && (call.group !== ownGroup) !== isForeign) continue
+    if (about !== undefined && !labelContains(labelField(call.trace).about, about)) continue
     if (dueForMs === undefined || call.dueMs <= nowMs - dueForMs) yield one
   }
 }

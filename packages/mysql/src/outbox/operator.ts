@@ -12,7 +12,15 @@ import {
   type RetriedCalls,
   reasonCodes,
 } from '@verdict/protocol'
-import { type OtherCalls, reasonFields, type StoredReason, shareReport, statesOf } from '@verdict/protocol/internal'
+import {
+  labelField,
+  type OtherCalls,
+  reasonFields,
+  type StoredReason,
+  searchBytes,
+  shareReport,
+  statesOf,
+} from '@verdict/protocol/internal'
 import { type CallRow, foundCall, type StoreRequest, storableReason } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { rowsByKey, type SqlPart } from '../journal/rows-by-key.ts'
@@ -32,9 +40,10 @@ interface ListedRow {
   readonly dueMs: number
   readonly group: GroupId
   readonly reason: string | null
+  readonly trace: string | null
 }
 
-const listedColumns = `call_key as \`key\`, called, operation, state, tries, forgiven, begun, ${msOf('due')} as dueMs, group_id as \`group\`, reason`
+const listedColumns = `call_key as \`key\`, called, operation, state, tries, forgiven, begun, ${msOf('due')} as dueMs, group_id as \`group\`, reason, trace`
 
 /** Returns `participant.operation` for a call to another participant, and otherwise only the operation. */
 function shownOperation(participant: ParticipantName, { called, operation }: ListedRow): string {
@@ -55,6 +64,7 @@ function listedCall(participant: ParticipantName, row: ListedRow): MatchingCall 
     due: new Date(row.dueMs),
     ...(row.begun === 1 && { isBegun: true }),
     ...(row.called !== participant && { called: row.called }),
+    ...labelField(readTrace(row.trace)),
     ...reasonFields(reasonOf(row), maxReportedReason),
   }
 }
@@ -90,8 +100,8 @@ export const countOtherCalls: StoreRequest<Connection, 'countOthers'> = async (c
 }
 
 export const findCall: StoreRequest<Connection, 'find'> = async (connection, participant, key) => {
-  const [row] = await connection.query<ListedRow & Pick<CallRow, 'undo'> & { trace: string | null }>(
-    `select ${listedColumns}, trace, otherwise as \`undo\` from verdict_call where participant = ? and call_key = ?`,
+  const [row] = await connection.query<ListedRow & Pick<CallRow, 'undo'>>(
+    `select ${listedColumns}, otherwise as \`undo\` from verdict_call where participant = ? and call_key = ?`,
     [participant, key],
   )
   if (row === undefined) return undefined
@@ -123,7 +133,7 @@ export const retryCalls: StoreRequest<Connection, 'retry'> = async (connection, 
 
 /** The condition for the rows that match a filter. */
 function matching(participant: ParticipantName, filter: CallFilter, group: GroupId): SqlPart {
-  const { state, operation, isForeign, dueForMs } = filter
+  const { state, operation, isForeign, dueForMs, about } = filter
   const parts: SqlPart[] = [{ text: 'participant = ? and state in (?)', values: [participant, [...statesOf(filter)]] }]
   if (state === 'started') parts.push({ text: 'begun = true', values: [] })
   if (operation !== undefined)
@@ -133,6 +143,11 @@ function matching(participant: ParticipantName, filter: CallFilter, group: Group
     })
   if (isForeign !== undefined) parts.push({ text: isForeign ? 'group_id <> ?' : 'group_id = ?', values: [group] })
   if (dueForMs !== undefined) parts.push({ text: `due <= ${now} - interval ? microsecond`, values: [dueForMs * 1_000] })
+  if (about !== undefined)
+    parts.push({
+      text: `locate(cast(? as binary), from_base64(json_unquote(json_extract(trace, '$.folded')))) > 0`,
+      values: [searchBytes(about)],
+    })
   return { text: parts.map(({ text }) => text).join(' and '), values: parts.flatMap(({ values }) => values) }
 }
 

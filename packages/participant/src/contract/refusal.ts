@@ -1,14 +1,23 @@
 import { inspect } from 'node:util'
 import { maxTextLength } from '@verdict/protocol'
-import { copyText } from '@verdict/protocol/internal'
+import { copyText, sharedSymbol } from '@verdict/protocol/internal'
+import type { RetryAfter } from './retry-after.ts'
 
 /** The options of `refuse`: what the client receives in addition to the code and the message. */
 export interface RefuseOptions {
   /**
    * Whether the same request may succeed if the caller retries it later, unchanged.
-   * @default false
+   * @default false, or true if the options have `retryAfter`
    */
   readonly retryable?: boolean
+  /**
+   * In a deferred call, the earliest time of the next attempt: seconds, a `Date`, or the value of a `Retry-After`
+   * header. **It makes the refusal retryable even if it is `null` or `undefined`**, so a missing header starts no
+   * compensation. The pause is at most a day, and never shorter than usual. A time that cannot be read is ignored. The
+   * attempt counts, so after the last one the call fails.
+   * @default the usual pause
+   */
+  readonly retryAfter?: string | number | Date | null | undefined
   /**
    * The HTTP status, from 400 to 499, that the caller's server should respond with after this refusal.
    * @default 409
@@ -52,11 +61,21 @@ export function isRefusal(error: unknown): error is Refusal {
 export function refuse(
   code: string,
   details?: string | Readonly<Record<string, unknown>>,
-  { retryable = false, status }: RefuseOptions = {},
+  options: RefuseOptions = {},
 ): Refusal {
+  const { retryable = 'retryAfter' in options, status, retryAfter } = options
   const message =
     typeof details === 'string' ? details : details === undefined ? code : `${code} ${describeDetails(details)}`
-  return new Refusal(code, copyText(message.slice(0, maxTextLength)), retryable, status)
+  const refusal = new Refusal(code, copyText(message.slice(0, maxTextLength)), retryable, status)
+  return retryAfter === undefined ? refusal : Object.defineProperty(refusal, retryAfterKey, { value: retryAfter })
+}
+
+/** A symbol, because a subclass of `Refusal` may have a field `retryAfter` with another meaning. */
+const retryAfterKey = sharedSymbol('retry after')
+
+/** Returns the option `retryAfter` of an error that `refuse` has created. */
+export function retryAfterOf(error: unknown): RetryAfter {
+  return Object(error)[retryAfterKey]
 }
 
 /** Formats details as JSON. Details without a JSON form are inspected, so that they never hide the refusal. */

@@ -46,6 +46,12 @@ const maxFailedMoves = 10
 /** A schedule is checked every minute, so an older result shows that the checks fail or are paused. */
 const staleCheckMs = 150_000
 
+/** The row that counts the runs which tests have added. No operation can have this name. */
+const testRowName = '(test)'
+
+/** How often a test tries to move that row. It loses once to each run that another test adds at the same moment. */
+const maxMovesOfTestRow = 1_000
+
 /** What an instance remembers about one of its schedules. */
 interface Entry {
   readonly name: string
@@ -120,6 +126,29 @@ export class Cron {
         ...(problem && { problem }),
       }
     })
+  }
+
+  /**
+   * For tests: stores the job of a schedule for any time. A store writes such a job only together with a move of a row,
+   * so a separate row counts these jobs, and the schedule itself stays where it is.
+   * @throws TypeError if the operation has no schedule
+   */
+  async addRun(group: GroupId, operation: string, dueAt: Date): Promise<void> {
+    const { participant, facts } = this.#context
+    if (!this.#entries.some(({ name }) => name === operation))
+      throw new TypeError(`${participant} has no schedule for ${operation}: expected a key of its option schedules.`)
+    const store = facts.schedules
+    if (!store?.acceptsAnyName) throw new TypeError(`The resource of ${participant} cannot store a run for a test.`)
+    const call = { key: scheduledKey(group, participant, operation, dueAt.getTime()), operation, input: noInput }
+    this.#worker.onGroupSeen(group)
+    for (let moves = 0; moves < maxMovesOfTestRow; moves += 1) {
+      const { rows, doneMs } = await store.read(group)
+      const from = rows.get(testRowName)
+      const atMs = (doneMs.get(testRowName) ?? 0) + 1
+      const due = from && { due: { atMs, maxFailed: maxFailedTimes, call } } // the first move only creates the row
+      if ((await store.move({ group, name: testRowName, from, to: { text: '-', lastMs: atMs }, ...due })) && due) return
+    }
+    throw new Error(`The run of ${participant}.${operation} was not stored, because other tests keep storing theirs.`)
   }
 
   async #poll(): Promise<void> {

@@ -14,6 +14,7 @@ import {
   participantName,
   type Reason,
   reasonCodes,
+  type TraceContext,
 } from '@verdict/protocol'
 import {
   type After,
@@ -25,6 +26,7 @@ import {
   faultInAfter,
   type OutboxCall,
   termsOf,
+  withLabel,
 } from '@verdict/protocol/internal'
 import { localName } from '../context/local-code.ts'
 import type { DeferredCallStore } from '../contract/deferred-call-store.ts'
@@ -212,6 +214,23 @@ export function leaseOf(
 ): Pick<NewCall, 'leaseMs'> {
   if (isPaused()) return {}
   return at !== undefined || delayMs !== undefined || called !== undefined ? {} : { leaseMs: firstLeaseMs(settings) }
+}
+
+/**
+ * Puts the label of each job into its trace context, where a store keeps it. A job without a label is left as it is,
+ * and the store gives it the trace context of its origin.
+ * @param trace the trace context of the branch or job that defers the jobs
+ * @param inherited the label of the jobs that have none of their own
+ */
+export function labelJobs(
+  jobs: readonly (NewCall & Pick<DeferredCall, 'about'>)[],
+  trace: TraceContext | undefined,
+  inherited?: string,
+): readonly NewCall[] {
+  return jobs.map((job) => {
+    const about = job.about ?? inherited
+    return about === undefined ? job : { ...job, trace: withLabel(trace, about) }
+  })
 }
 
 /** Adds the jobs that a client in this process has deferred to a branch. Returns the reason if they are refused. */

@@ -9,7 +9,14 @@ import {
   reasonCodes,
   type ShownCall,
 } from '@verdict/protocol'
-import { type CallPage, type CallSearch, decodeUndoNote } from '@verdict/protocol/internal'
+import {
+  type CallPage,
+  type CallSearch,
+  decodeUndoNote,
+  labelContains,
+  labelField,
+  traceparentOf,
+} from '@verdict/protocol/internal'
 import type { BulkCallStore, FoundCall } from '../contract/deferred-call-store.ts'
 import { Refusal } from '../contract/refusal.ts'
 import { describeCompensation } from './compensation.ts'
@@ -47,6 +54,13 @@ async function readPage(context: Context, group: GroupId, search: CallSearch): P
   const filter = retry ? { isForeign: false, ...search.filter } : search.filter
   const matching = count && (await bulk.count(filter, group))
   const found = await bulk.search(filter, group, limit + 1, after)
+  const { about: text } = filter
+  // A custom store may ignore a condition that it does not know.
+  if (text !== undefined && !found.every(({ about }) => labelContains(about, text)))
+    throw new Refusal(
+      reasonCodes.resourceRefused,
+      `The resource of ${context.participant} cannot search deferred calls by their label. Use the other filters instead.`,
+    )
   const calls = whileTheyFit(found.slice(0, limit).map((call) => withNotes(context, group, call)))
   const keys = calls.map(({ key }) => key)
   const next = found.length > calls.length ? keys.at(-1) : undefined
@@ -100,11 +114,13 @@ function withNotes<Call extends MatchingCall>({ operations, facts }: Context, gr
 export function describeJob(participant: ParticipantName, found: FoundCall): ShownCall {
   const { last, trace, undo, ...call } = found
   const { refusal } = decodeUndoNote(undo)
+  const traceparent = traceparentOf(trace)
   return {
     ...call,
+    ...labelField(trace),
     isBegun: last.isCounted,
     undo: describeCompensation(participant, undo),
     ...(refusal && { refusal: refusal.message }),
-    ...(trace && { traceparent: trace.traceparent }),
+    ...(traceparent && { traceparent }),
   }
 }

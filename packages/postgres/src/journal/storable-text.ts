@@ -24,6 +24,6 @@ export async function storeReason<T>(reason: Reason, store: (json: string) => Pr
 /** A trace as JSON. A `tracestate` comes from a request, and is left out unless it is ASCII, as W3C requires. */
 export function storableTrace(trace: TraceContext | null | undefined): string | null {
   if (!trace) return null
-  const { traceparent, tracestate = '' } = trace
-  return JSON.stringify(tracestate.search(notAscii) < 0 ? trace : { traceparent })
+  const { tracestate = '', ...others } = trace
+  return JSON.stringify(tracestate.search(notAscii) < 0 ? trace : others)
 }

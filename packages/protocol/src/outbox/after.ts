@@ -1,7 +1,8 @@
-import { kindOf } from '../model/describe-value.ts'
-import { maxDelayMs } from '../model/limits.ts'
+import { describeValue, kindOf } from '../model/describe-value.ts'
+import { maxDelayMs, maxLabelLength } from '../model/limits.ts'
 import type { InputOf, ParticipantContract } from '../model/participant-contract.ts'
 import { ProtocolError } from '../model/protocol-error.ts'
+import { label } from '../model/schema.ts'
 import { faultInOptions, type OptionNames } from '../options.ts'
 import type { DeferredCall, DeferredTo } from './deferred-call.ts'
 import { encodeUndo, faultInUndo, type PlannedOperation } from './undo.ts'
@@ -27,6 +28,12 @@ export interface AfterOptions {
    * @default none
    */
   readonly otherwise?: PlannedOperation | readonly PlannedOperation[]
+  /**
+   * A label by which operators find the call, such as `payout 4711`: 1 to 64 characters. The calls that it defers and
+   * its compensation inherit the label. Do not put secrets in it.
+   * @default that of the transaction or deferred call that defers it
+   */
+  readonly about?: string
 }
 
 /**
@@ -43,14 +50,19 @@ export type Arguments<Input> = undefined extends Input ? [input?: Input] : [inpu
 /** `after` of an operation or of local code. */
 export type After = <P extends ParticipantContract>(participant: P['name'], options?: AfterOptions) => DeferredCalls<P>
 
-const afterOptions: OptionNames<AfterOptions> = { at: true, delayMs: true, otherwise: true }
+const afterOptions: OptionNames<AfterOptions> = { at: true, delayMs: true, otherwise: true, about: true }
 
 /** What is wrong with the options of `after`. Undefined if nothing is. */
 export function faultInAfter(options: AfterOptions, wallMs: number): string | undefined {
-  const fault = faultInOptions('after', options, afterOptions) ?? faultInTime(options, wallMs)
+  const fault = faultInOptions('after', options, afterOptions) ?? faultInTime(options, wallMs) ?? faultInLabel(options)
   // A call that is made or deferred there by mistake returns undefined: without this check the undo would run beside
   // its call.
   return fault ?? ('otherwise' in options ? faultInUndo(options.otherwise) : undefined)
+}
+
+function faultInLabel({ about }: AfterOptions): string | undefined {
+  if (about === undefined || label().safeParse(about).success) return undefined
+  return `about is ${describeValue(about)}: expected a string of 1 to ${maxLabelLength} characters.`
 }
 
 function faultInTime({ at, delayMs }: AfterOptions, wallMs: number): string | undefined {
@@ -66,14 +78,20 @@ function faultInTime({ at, delayMs }: AfterOptions, wallMs: number): string | un
 }
 
 /**
- * Returns the time and the undo of a call from these options, which must be valid.
+ * Returns the time, the undo and the label of a call from these options, which must be valid.
  * @throws ProtocolError `payload-too-large`
  */
-export function termsOf({ at, delayMs, otherwise }: AfterOptions): Pick<DeferredCall, 'at' | 'delayMs' | 'undo'> {
+export function termsOf({
+  at,
+  delayMs,
+  otherwise,
+  about,
+}: AfterOptions): Pick<DeferredCall, 'at' | 'delayMs' | 'undo' | 'about'> {
   return {
     ...(at !== undefined && { at: new Date(at) }),
     ...(delayMs !== undefined && delayMs > 0 && { delayMs }),
     ...(otherwise !== undefined && { undo: encodeUndo(otherwise) }),
+    ...(about !== undefined && { about }),
   }
 }
 

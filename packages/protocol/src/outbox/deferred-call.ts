@@ -30,6 +30,8 @@ export interface DeferredCall {
   readonly delayMs?: number
   /** Its undo, as an encoded `UndoNote`. */
   readonly undo?: Payload
+  /** Its own label. Without one, it has that of its transaction. */
+  readonly about?: string
 }
 
 /** A deferred call and the participant that it calls, before the calls of the transaction are numbered. */
@@ -47,7 +49,7 @@ export const deferOperation = '(defer)'
 /** Bytes that a call takes in a message besides its input. */
 const frameBytes = 512
 
-const deferredCall: z.ZodType<DeferredCall> = objectOf<DeferredCall>()({
+const deferredCall: z.ZodType<DeferredCall> = objectOf<Omit<DeferredCall, 'about'>>()({
   n: wholeNumber(1, maxDeferredCalls),
   operation: label(),
   input: payload,
@@ -86,11 +88,24 @@ export function transactionOfCall(key: CallKey): TransactionId {
   return key.slice(0, key.indexOf('.')) as TransactionId
 }
 
+/**
+ * An operation that may carry deferred calls. Their labels are not in its arguments, where a release without labels
+ * would refuse them.
+ */
+export interface DeferringOperation extends Operation {
+  /** The own label of each call, or null. Absent if no call has one. */
+  readonly labels?: readonly (string | null)[]
+}
+
 /** The operations that carry these calls to a participant: several, if one payload cannot hold them. */
-export function encodeDeferredCalls(calls: readonly DeferredCall[]): readonly Operation[] {
+export function encodeDeferredCalls(calls: readonly DeferredCall[]): readonly DeferringOperation[] {
   return partsThatFit(calls, frameBytes).map((part) => ({
     name: deferOperation,
-    args: encodePayload(part, 'Deferred calls'),
+    args: encodePayload(
+      part.map(({ about: _, ...call }) => call),
+      'Deferred calls',
+    ),
+    ...(part.some(({ about }) => about !== undefined) && { labels: part.map(({ about }) => about ?? null) }),
   }))
 }
 
@@ -117,8 +132,8 @@ export function partsThatFit<Call extends { readonly input: Payload; readonly un
 }
 
 /** @throws ProtocolError `bad-payload` for anything but deferred calls that this release knows */
-export function decodeDeferredCalls(args: Payload): readonly DeferredCall[] {
+export function decodeDeferredCalls(args: Payload, labels: DeferringOperation['labels'] = []): readonly DeferredCall[] {
   const read = deferredCalls.safeParse(decodePayload(args, 'Deferred calls'))
-  if (read.success) return read.data
+  if (read.success) return read.data.map((call, at) => (labels[at] ? { ...call, about: labels[at] } : call))
   throw new ProtocolError('bad-payload', `The deferred calls cannot be read: ${z.prettifyError(read.error)}`)
 }

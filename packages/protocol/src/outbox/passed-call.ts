@@ -4,7 +4,8 @@ import type { OwnerName } from '../model/names.ts'
 import { decodePayload, type Payload, payload } from '../model/payload.ts'
 import { ProtocolError } from '../model/protocol-error.ts'
 import { label, listOf, matching, objectOf } from '../model/schema.ts'
-import { type TraceContext, trace } from '../model/trace.ts'
+import type { TraceContext } from '../model/trace.ts'
+import { relayedTrace } from './call-label.ts'
 import { type CallKey, partsThatFit } from './deferred-call.ts'
 
 /** A deferred call on its way from the database that stored it to the participant that makes it (rule R31). */
@@ -14,7 +15,7 @@ export interface PassedCall {
   readonly input: Payload
   /** The call waits until this time. */
   readonly at?: Date
-  /** The trace of the transaction that has deferred the call. */
+  /** The trace of the transaction that has deferred the call. It has further fields if the call has a label. */
   readonly trace?: TraceContext
   /** Its undo or, if it is one itself, the refusal: an encoded `UndoNote`. */
   readonly undo?: Payload
@@ -32,8 +33,8 @@ export const maxPassedCalls = 64
 /** Characters of a key. One that was passed on has the name of the participant that did so at its end. */
 const maxKeyLength = 200
 
-/** Bytes that a call takes in a message besides its input, with the longest trace. */
-const frameBytes = 2_560
+/** Bytes that a call takes in a message besides its input, with the longest trace and label. */
+const frameBytes = 3_072
 
 /** Whether the text begins with the id of a transaction, by which each try gets a separate id. */
 function isCallKey(text: string): boolean {
@@ -53,7 +54,7 @@ const passedCall: z.ZodType<PassedCall> = objectOf<PassedCall>()({
   operation: label(),
   input: payload,
   at: z.exactOptional(z.date()),
-  trace: z.exactOptional(trace),
+  trace: z.exactOptional(relayedTrace),
   undo: z.exactOptional(payload),
 }).strict() // as for deferred calls: a field of a later release must not be dropped
 

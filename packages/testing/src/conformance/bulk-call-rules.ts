@@ -10,7 +10,7 @@ import {
   participantName,
   reasonCodes,
 } from '@verdict/protocol'
-import { callKey } from '@verdict/protocol/internal'
+import { callKey, withLabel } from '@verdict/protocol/internal'
 import { first, opened, rule } from './deferred-call-rules.ts'
 import type { Rule } from './rule.ts'
 import type { StoreFixture } from './store-fixture.ts'
@@ -19,6 +19,7 @@ const reason = { code: 'discarded', message: 'alice: the address is wrong', retr
 const input = encodePayload({ token: 'secret' }, 'an input')
 const undo = encodePayload({ calls: [] }, 'an undo')
 const dayMs = 86_400_000
+const labels = ['payout 4711', 'Payout 47', 'Größe 支払い 📪', `5% "'\\ \0`]
 
 interface Outbox {
   readonly calls: DeferredCallStore
@@ -54,6 +55,34 @@ function bulkRule(
 
 /** Rules of the contract for the optional methods with which an operator reads and changes many deferred calls. */
 export const bulkCallRules: readonly Rule[] = [
+  bulkRule(
+    'a store that lists the labels of calls finds them by any part, in any case',
+    [...labels.map((label) => ({ trace: withLabel(undefined, label) })), {}],
+    async ({ calls, bulk, group, key }) => {
+      const all = await bulk.search({}, group, 10)
+      if (all.every(({ about }) => about === undefined)) return
+      assert.deepEqual(
+        all.map(({ about }) => about),
+        [...labels, undefined],
+      )
+      assert.equal((await calls.list(group)).calls.find((call) => call.key === key(3))?.about, labels[2])
+      assert.ok(await calls.settle(first(key(2)), { state: 'failed', reason }))
+      const cases: readonly (readonly [CallFilter, readonly number[]])[] = [
+        [{ about: 'PAYOUT 47' }, [1, 2]],
+        [{ about: '4711' }, [1]],
+        [{ about: 'payout', state: 'failed' }, [2]],
+        [{ about: 'GRÖSSE' }, [3]],
+        [{ about: '支払' }, [3]],
+        [{ about: '%' }, [4]],
+        [{ about: `"'\\` }, [4]],
+        [{ about: 'refund' }, []],
+      ]
+      for (const [filter, expected] of cases) {
+        const keys = (await bulk.search(filter, group, 10)).map((call) => call.key)
+        assert.deepEqual([filter, keys, await bulk.count(filter, group)], [filter, expected.map(key), expected.length])
+      }
+    },
+  ),
   bulkRule(
     'a filter selects only the calls that meet all its conditions',
     [

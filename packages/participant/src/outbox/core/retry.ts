@@ -67,6 +67,11 @@ export function stateAfter(
   }
 }
 
+/** Lengthens the pause of a job that is retried, if its operation has asked for that. */
+export function withPauseOfAtLeast(next: CallState, pauseMs: number): CallState {
+  return next.state === 'waiting' && pauseMs > next.pauseMs ? { ...next, pauseMs } : next
+}
+
 /** The last pause makes up for the jitter of the others, so that few attempts still outlast a short outage. */
 function pauseAfter(key: string, attempt: number, attempts: number): number {
   let pauseMs = fullPauseMs(attempt)
