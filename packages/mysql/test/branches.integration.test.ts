@@ -12,6 +12,7 @@ import { hasTriedToWrite } from '../src/branch/hidden-writes.ts'
 import { hasLastingTrigger } from '../src/branch/lasting-triggers.ts'
 import type { BranchSession } from '../src/branch/session.ts'
 import { type MysqlJoinOptions, type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
+import { describeAttempts } from './attempt-rules.ts'
 import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-rules.ts'
 import { describeClients } from './client-rules.ts'
 import { describeGroups } from './group-rules.ts'
@@ -701,6 +702,11 @@ describe.each([
   describeWaits(kind, () => server.url)
   describeGroups(kind, () => server)
   describeCalls(kind, () => Started.on())
+  describeAttempts(
+    kind,
+    () => server,
+    (options) => Started.on(options),
+  )
   describeKeys(
     kind,
     () => server,

@@ -2,16 +2,7 @@
 // branch/branch.ts).
 import { randomBytes } from 'node:crypto'
 import type { BranchNote, Mode } from '@verdict/participant'
-import {
-  type Digest,
-  digestOf,
-  makeToken,
-  noBranches,
-  type ParticipantName,
-  type Payload,
-  type Token,
-  type TransactionId,
-} from '@verdict/protocol'
+import type { Digest, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
 import { isFlushing } from '../server/flush-settings.ts'
 import { isWritable } from '../server/read-only.ts'
@@ -73,27 +64,6 @@ export function insertRow(
     `insert into ${connection.database}.verdict_branch (id, participant, state, mode, digest, token, xa, history, results, trace)
       select ?, ?, 'committed', ?, ?, ?, ?, ?, ?, ? from dual where ${isWritable(connection.kind)} and (not ? or ${isFlushing})${mode === 'lone' ? ` and ${passGate(gate)}` : ''}`,
     [...values, connection.isDurable],
-    operations.insertRow,
-  )
-}
-
-/** The token in the row of an attempt that commits alone. The tokens of branches are random. */
-export const attemptToken: Token = makeToken(new Uint8Array(12))
-
-/**
- * Writes the row with which recovery completes the local commit of an attempt on MariaDB. No other service depends on
- * that commit, so it does not pass the gate of snapshots.
- */
-export function insertAttemptRow(
-  connection: Connection,
-  participant: ParticipantName,
-  id: TransactionId,
-  xa: string,
-): Promise<number> {
-  return connection.change(
-    `insert into ${connection.database}.verdict_branch (id, participant, state, mode, digest, token, xa, history)
-      values (?, ?, 'committed', 'lone', ?, ?, ?, ?)`,
-    [id, participant, digestOf(id, noBranches), attemptToken, xa, connection.history],
     operations.insertRow,
   )
 }
