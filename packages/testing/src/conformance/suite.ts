@@ -13,6 +13,7 @@ import { lookRules } from './look-rules.ts'
 import { openRules } from './open-rules.ts'
 import { passedCallRules } from './passed-call-rules.ts'
 import { prepareRules } from './prepare-rules.ts'
+import { promotionRules } from './promotion-rules.ts'
 import { queueRules } from './queue-rules.ts'
 import type { Rule } from './rule.ts'
 import { savepointRules } from './savepoint-rules.ts'
@@ -34,6 +35,7 @@ export const resourceRules: readonly Rule[] = [
   ...endedCallRules,
   ...bulkCallRules,
   ...passedCallRules,
+  ...promotionRules,
   ...idempotencyKeyRules,
   ...finishRules,
   ...lookRules,

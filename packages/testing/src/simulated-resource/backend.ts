@@ -57,6 +57,11 @@ export class Backend {
     this.#lockTimeoutMs = lockTimeoutMs
   }
 
+  /** Reports the locks and waits of the open transaction under another id. */
+  rename(id: TransactionId): void {
+    if (this.#transaction !== undefined) this.#transaction.id = id
+  }
+
   /** Makes the local transaction a snapshot, which only reads. */
   beginSnapshot(participant: ParticipantName): void {
     this.#readOnly = true

@@ -1,3 +1,4 @@
+import type { TransactionId } from '@verdict/protocol'
 import type { Clock, Random } from '@verdict/runtime'
 import type { Backend } from './backend.ts'
 import { type DatabaseFaults, draw, soon } from './faults.ts'
@@ -34,6 +35,7 @@ export class Connection {
   readonly #planned: { readonly dueMs: number; readonly run: () => void }[] = []
   #isBroken = false
   #lastArrivalMs = 0
+  #promotedTo: TransactionId | undefined
 
   constructor(options: ConnectionOptions) {
     this.#options = options
@@ -54,6 +56,17 @@ export class Connection {
     const draw = random.fraction()
     if (draw < uncertain) return this.#send(statement, draw < uncertain / 2 ? 'late' : 'unanswered')
     return this.#send(statement, this.#chooseDelivery())
+  }
+
+  /** Reports the session's locks and waits under another id. That takes no request, as with a real server. */
+  rename(id: TransactionId): void {
+    this.#promotedTo = id
+    this.#options.backend.rename(id)
+  }
+
+  /** The id that `rename` has set. */
+  get promotedTo(): TransactionId | undefined {
+    return this.#promotedTo
   }
 
   /** Whether a request has been without a reply for at least this long. */

@@ -47,7 +47,8 @@ export class SessionPool implements LockWaitSource {
   }
 
   ownerOf(session: string): TransactionId | undefined {
-    return this.#used.get(session)?.id
+    const used = this.#used.get(session)
+    return used?.connection.promotedTo ?? used?.id
   }
 
   #has({ session }: Transaction): boolean {

@@ -21,7 +21,7 @@ export interface Transaction {
   /** The instance whose session began it. */
   readonly instance: string
   /** The Verdict transaction of the branch, which is reported to transactions that wait for its locks. */
-  readonly id?: TransactionId | undefined
+  id?: TransactionId | undefined
   /** The name of its session, if its instance reports lock waits. */
   readonly session?: string | undefined
   readonly writes: Map<string, SimulatedValue>

@@ -8,9 +8,10 @@ import type {
   LockWait,
   LockWaitSource,
   OpenBranch,
+  OpenCall,
   Resource,
 } from '@verdict/participant'
-import { groupOf, parseId } from '@verdict/protocol'
+import { groupOf, parseId, type TransactionId } from '@verdict/protocol'
 import { checkRule, type ResourceHarness, rulesFor, type SimulatedSession } from '@verdict/testing'
 import { describe, expect, test } from 'vitest'
 import { simulatedHarness } from './simulated.ts'
@@ -113,6 +114,29 @@ function snapshotting(
       const branch = await correct.open(options)
       const snapshot = branch.snapshot?.() ?? assert.fail()
       return { ...endsOf(branch), session: branch.session, snapshot: () => ({ ...snapshot, ...change(snapshot) }) }
+    },
+  }
+}
+
+/** Changes `promote` of all deferred calls. */
+function promoting(
+  correct: Simulated,
+  change: (branch: OpenBranch<SimulatedSession>, open: OpenCall) => Partial<OpenBranch<SimulatedSession>>,
+  idOf = (id: TransactionId, _ofAttempt: TransactionId): TransactionId => id,
+): Partial<Simulated> {
+  return {
+    async start(context) {
+      const facts = await correct.start(context)
+      const calls = facts.calls ?? assert.fail()
+      const openCall: typeof calls.open = async (of, options) => {
+        const open = await calls.open(of, options)
+        const promote = (id: TransactionId): OpenBranch<SimulatedSession> => {
+          const branch = open?.promote?.(idOf(id, options.id ?? id)) as OpenBranch<SimulatedSession>
+          return { ...endsOf(branch), session: branch.session, ...change(branch, open ?? assert.fail()) }
+        }
+        return open && { ...open, promote }
+      }
+      return { ...facts, calls: { ...calls, open: openCall } }
     },
   }
 }
@@ -428,6 +452,51 @@ const defects: readonly {
         return Object.assign(branch, { confirmUnchanged: async () => !branch.hasWritten })
       },
     }),
+  },
+  {
+    defect: 'takes a promoted attempt for a branch that has only read',
+    caughtBy: /^promote: the branch has written/,
+    change: (correct) =>
+      promoting(correct, (branch) => ({ endReadOnly: () => branch.rollback().then(() => ({ kind: 'read-only' })) })),
+  },
+  {
+    defect: 'commits a promoted attempt without a journal row',
+    caughtBy: /^promote: a one-phase commit/,
+    change: (correct) => promoting(correct, (_, open) => ({ commit: ({ calls }) => open.commit(calls) })),
+  },
+  {
+    defect: 'commits a promoted attempt that is rolled back',
+    caughtBy: /^promote: a rollback/,
+    change: (correct) => promoting(correct, (_, open) => ({ rollback: async () => void (await open.commit()) })),
+  },
+  {
+    defect: 'commits a promoted attempt when it votes',
+    caughtBy: /^promote: a prepared branch .* aborted$/,
+    change: (correct) =>
+      promoting(correct, (_, open) => ({ prepare: () => open.commit().then(() => ({ kind: 'prepared' })) })),
+  },
+  {
+    defect: 'votes in another transaction than the one that has deleted the call',
+    caughtBy: /^promote: a prepared branch .* committed$/,
+    change: (correct) =>
+      promoting(correct, (branch) => ({
+        async prepare(note) {
+          await branch.rollback()
+          const other = await correct.open({ lockTimeoutMs: 150 })
+          await other.session.table.put('a', 'new')
+          return await other.prepare(note)
+        },
+      })),
+  },
+  {
+    defect: 'reports the waits of a promoted attempt under the id of the attempt',
+    caughtBy: /^promote: the locks and waits/,
+    change: (correct) =>
+      promoting(
+        correct,
+        () => ({}),
+        (_, ofAttempt) => ofAttempt,
+      ),
   },
   {
     defect: 'lets a read-only branch write',
