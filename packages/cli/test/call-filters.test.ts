@@ -153,7 +153,7 @@ test('a search by label is refused if a custom store ignores that condition', as
   await failed(1)
   const bulk = store.bulk as BulkCallStore
   const search = bulk.search.bind(bulk)
-  vi.spyOn(bulk, 'search').mockImplementation(({ about: _, ...filter }, ...others) => search(filter, ...others))
+  vi.spyOn(bulk, 'search').mockImplementation((_, ...others) => search({}, ...others))
   expect(await run('list', 'mailer', '--about=4711')).toMatchObject({
     code: 1,
     err: expect.stringContaining('cannot search deferred calls by their label'),

@@ -50,7 +50,7 @@ test.skipIf(!hasCommit(previousCommit)).for(['LMDB', 'PostgreSQL', 'MariaDB', 'M
     await switchTo('ours', 'payouts', true)
     await ours.defer({ about }, {})
     await untilFailed('begin', 1)
-    const [{ key = '' } = {}] = (await list('--about=überweisung 47')) ?? []
+    const key = (await list('--about=überweisung 47'))?.[0]?.key ?? ''
     expect(await old('run', 'call', 'show', 'payouts', key)).toMatchObject({ operation: 'begin', state: 'failed' })
     await switchTo('old', 'payouts')
     expect(await list('--about=4711')).toBeUndefined()

@@ -18,12 +18,12 @@ export type LabelledCalls = Pick<OperatedOutbox, 'run'> & {
 }
 
 export async function labelCalls(servers: string, end: AsyncDisposableStack): Promise<LabelledCalls> {
-  const { run } = await operateOutbox(servers, end)
+  const outboxCommands = await operateOutbox(servers, end)
   const client = end.use(await connect({ servers, owner: 'shop' }))
   const services = new Map<string, { stop(): Promise<unknown> }>()
   end.defer(async () => void (await Promise.all(services.values().map((service) => service.stop()))))
   return {
-    run,
+    run: (...args) => outboxCommands.run(...args),
     async start(name, database, isDown) {
       const operations = {
         begin(_: undefined, { after }: DeferringContext): void {

@@ -102,7 +102,7 @@ export function encodeDeferredCalls(calls: readonly DeferredCall[]): readonly De
   return partsThatFit(calls, frameBytes).map((part) => ({
     name: deferOperation,
     args: encodePayload(
-      part.map(({ about: _, ...call }) => call),
+      part.map(({ about: _about, ...call }) => call),
       'Deferred calls',
     ),
     ...(part.some(({ about }) => about !== undefined) && { labels: part.map(({ about }) => about ?? null) }),
