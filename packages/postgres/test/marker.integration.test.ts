@@ -93,6 +93,40 @@ describe('the table verdict.marker', () => {
   })
 })
 
+describe('a marker in a publication', () => {
+  const publish = 'alter table verdict.marker set logged; create publication switchover for table verdict.marker'
+  const removeIdentity = 'alter table verdict.marker replica identity default'
+  const selectIdentity = "select relreplident as kind from pg_class where relname = 'marker'"
+
+  test('works if the SQL of the schema has created it', async () => {
+    const { sql, start } = await createDatabase(tables + triggers + schemaSql({ role: 'clerk' }) + publish)
+    expect((await (await start('clerk'))(...withTenant(...chain), total)).rows).toEqual([{ total: 900 }])
+    expect(await sql(selectIdentity)).toEqual([{ kind: 'f' }])
+  })
+
+  test('works after a start if it had no replica identity', async () => {
+    const { start } = await createDatabase(`${tables + triggers + schemaSql() + removeIdentity}; ${publish}`)
+    expect((await (await start())(...withTenant(...chain), total)).rows).toEqual([{ total: 900 }])
+  })
+
+  test('gets its replica identity from the SQL of the schema, if the role may not alter it', async () => {
+    const { sql, start } = await createDatabase(tables + triggers + schemaSql({ role: 'clerk' }) + removeIdentity)
+    await start('clerk')
+    expect(await sql(selectIdentity)).toEqual([{ kind: 'd' }])
+    await sql(schemaSql({ from: 3, role: 'clerk' }))
+    expect(await sql(selectIdentity)).toEqual([{ kind: 'f' }])
+  })
+
+  test('gets its replica identity later if a prepared transaction has locked it at the start', async () => {
+    const { sql, start } = await createDatabase(tables + triggers + schemaSql() + removeIdentity)
+    await sql("begin; insert into verdict.marker default values; prepare transaction 'holder'")
+    const run = await start()
+    await sql("rollback prepared 'holder'")
+    await run('begin', 'select 1', 'commit')
+    await expect.poll(() => sql(selectIdentity)).toEqual([{ kind: 'f' }])
+  })
+})
+
 describe('a chain of deferred triggers', () => {
   test('is refused until the owner has created the marker for a role that may not, while other writes commit', async () => {
     const { sql, start } = await createDatabase(`${tables + schemaSql({ role: 'clerk' }) + triggers}`)

@@ -1,5 +1,6 @@
 import { ResourceUnfitError } from '@verdict/participant'
 import { connectionMessage, droppedTables, noJournal, warnOfLoss } from '@verdict/sql'
+import { upgradeMarker } from '../branch/marker.ts'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { isServerError, sqlState } from '../connection/server-error.ts'
@@ -42,6 +43,7 @@ export async function migrate(connection: Connection, wasUsed: () => Promise<boo
     if (found.missing.length > 0)
       await warnIfPublished(queryOf(connection), found.missing, found.needsRepair ? newest : found.version)
     if ((await connection.query(hasEarlierCheck)).rowCount === 1) await replaceCheck(connection)
+    await upgradeMarker(connection)
   } catch (cause) {
     if (sqlState(cause) !== sqlStates.insufficientPrivilege) throw cause
     throw new ResourceUnfitError(whatToRun(connection.role, found, connectionMessage(cause)), { cause })
