@@ -6,10 +6,11 @@ import { type InProcess, startInProcess } from '@verdict/testing'
 import { drizzle } from 'drizzle-orm/mysql2'
 import createKnex from 'knex'
 import { Kysely, MysqlDialect } from 'kysely'
-import { createPool } from 'mysql2'
+import { createPool, type PoolConnection } from 'mysql2'
 import { createPool as createPromisePool, type Pool, type RowDataPacket } from 'mysql2/promise'
 import { Sequelize } from 'sequelize'
 import { DataSource, EntitySchema } from 'typeorm'
+import type { MysqlDriver } from 'typeorm/driver/mysql/MysqlDriver.js'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type MysqlServer, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { mysqlServices, type Service } from './mysql-services.ts'
@@ -177,6 +178,19 @@ describe.skipIf(programs === undefined)('on a server', () => {
         })
       })
     })
+  })
+
+  test('TypeORM starts at READ COMMITTED with the listener that the refusal advises', async () => {
+    const source = await new DataSource({ type: 'mysql', url }).initialize()
+    onTestFinished(() => source.destroy())
+    const serve = () =>
+      defineParticipant({ name: 'levels', resource: mysql(source) }).serve({ world: verdict.world, onEvent() {} })
+    await expect(serve()).rejects.toThrow('dataSource.driver.pool')
+    const { pool } = source.driver as MysqlDriver
+    pool.on('connection', (one: PoolConnection) => one.query('set session transaction isolation level read committed'))
+    await using _ = await serve()
+    const rows = await client.join(() => source.query('select @@transaction_isolation as level'))
+    expect(rows).toEqual([{ level: 'READ-COMMITTED' }])
   })
 
   test('TypeORM reads saved rows back after an earlier read and write', async () => {
