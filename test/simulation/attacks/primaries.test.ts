@@ -26,6 +26,10 @@ type Reached = StoreIdentity | 'refuses' | 'hangs'
 class Floors {
   readonly #floors = new Map<GroupId, Epoch>()
   commits: 'succeed' | 'fail' | 'hang' = 'succeed'
+  /** What the server reports about its replication. */
+  isReplicating = false
+  /** Sends a commit to a replica. */
+  replicate: ((group: GroupId, floor: Epoch) => void) | undefined
 
   get isMarked(): boolean {
     return hasCopyMark(this.#floors)
@@ -40,6 +44,7 @@ class Floors {
     if (this.commits === 'fail') throw new Error('the commit has failed')
     if (floor <= (this.#floors.get(group) ?? 0)) return 'stood'
     this.#floors.set(group, floor)
+    this.replicate?.(group, floor)
     return 'raised'
   }
 }
@@ -71,6 +76,7 @@ async function setUp(stores: readonly StoreIdentity[], retention?: Retention) {
               (await identify()).server?.startsWith('green') ? data.green : data.blue
             resource.floors = async () => (await floors()).floors()
             resource.raiseFloor = async (group, floor) => (await floors()).raiseFloor(group, floor)
+            resource.isReplicating = async () => (await floors()).isReplicating
           }
           resource.look = (id) => {
             state.looks += 1
@@ -250,6 +256,48 @@ test('R9: a copy that cannot store its mark stays refused, and stores it later',
   data.green.commits = 'succeed'
   await stage.pass(checkedMs)
   expect([isReady(2), data.green.isMarked]).toEqual([false, true])
+})
+
+/** Starts the last instance on a replica that does not report its replication. Its lags repeat. */
+async function setUpReplica(stores: readonly StoreIdentity[], lagsMs: readonly number[]) {
+  const scene = await setUp(stores)
+  const { stage, data } = scene
+  const { clock } = stage.beta.instance(1).world
+  let commits = 0
+  data.blue.replicate = (group, floor) =>
+    void clock.after(lagsMs[commits++ % lagsMs.length] ?? 0, () => void data.green.raiseFloor(group, floor))
+  await scene.restart(stores.length, green)
+  return scene
+}
+
+test.each([
+  ['at once', [0]],
+  ['shortly after their messages', [200]],
+  ['at once, and then a second late', [0, 1_000]],
+])('a replica gets no mark while the probes arrive %s, but does once they stop', async (_, lagsMs) => {
+  const { stage, data, isReady } = await setUpReplica([blue, blue], lagsMs)
+  await stage.pass(60_000)
+  expect([isReady(2), data.green.isMarked]).toEqual([false, false])
+  data.blue.replicate = undefined
+  await stage.until(() => data.green.isMarked, 20_000)
+})
+
+test('a replica gets no mark if several instances report their probes', async () => {
+  const { stage, data, isReady } = await setUpReplica([blue, blue, blue, blue], [0])
+  await stage.pass(60_000)
+  expect([isReady(4), data.green.isMarked]).toEqual([false, false])
+})
+
+test('R9: a delayed replica gets no mark, and its instance stays refused until the replication has stopped', async () => {
+  const { stage, data, restart, isReady } = await setUp([blue, blue])
+  data.green.isReplicating = true
+  await restart(2, green)
+  await stage.pass(20_000)
+  stage.beta.crash(1)
+  await stage.pass(180_000)
+  expect([isReady(2), data.green.isMarked]).toEqual([false, false])
+  data.green.isReplicating = false
+  await stage.until(() => isReady(2) === true, 70_000)
 })
 
 test('an operator frees a marked store within seconds, but not while the other primary is in use', async () => {
