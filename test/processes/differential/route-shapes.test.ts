@@ -270,7 +270,7 @@ describe('at READ COMMITTED', () => {
       close: ['begin', locked, (row) => `update account set cents = ${row?.['balance']} + 1 where id = 1`],
       reassign: ['begin', 'insert into account values (3, 1)', () => 'delete from account where id = 3'],
       debit: ['begin', locked, (row) => `update account set cents = ${row?.['cents']} - 30 where id = 1`],
-    } satisfies Record<string, [string, string, (row: Record<string, unknown> | undefined) => string]>
+    } satisfies Record<string, [string, string, (row: Record<string, number> | undefined) => string]>
     const inserts = {
       reprice: 'insert into ledger select cents from account where id = 1',
       report: 'insert into ledger values (1)',
