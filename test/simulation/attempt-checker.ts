@@ -10,6 +10,9 @@ import type { System } from './system.ts'
 /** How long a healthy instance may take to report a failed attempt. It may store the failure first. */
 const reportWithinMs = 3_000
 
+/** The operations whose jobs have a compensation. */
+const compensatedOperations: ReadonlySet<string> = new Set(['charge', 'step'])
+
 /** One attempt of a job at one instance. */
 interface Attempt {
   readonly of: CallTry
@@ -97,7 +100,7 @@ export class AttemptChecker {
     // A refusal that starts a compensation is an expected result, and its event names only the transaction.
     if (event.kind === 'refused')
       for (const [key, { of, operation }] of life.attempts)
-        if (operation === 'charge' && transactionOfCall(key) === event.id) report(key, numberOf(of))
+        if (compensatedOperations.has(operation) && transactionOfCall(key) === event.id) report(key, numberOf(of))
   }
 
   /**

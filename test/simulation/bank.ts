@@ -315,6 +315,11 @@ export class Bank {
       .map(({ name }) => name)
   }
 
+  /** Whether a prepared branch has deleted the row of this job. */
+  isCallPrepared(key: string): boolean {
+    return this.database.prepared().some(({ calls }) => calls?.keys().some((name) => name.endsWith(key)))
+  }
+
   total(): number {
     return accounts.reduce((sum, account) => sum + Number(this.database.value(account)), 0)
   }

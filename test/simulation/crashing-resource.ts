@@ -19,7 +19,11 @@ export function crashingResource<Session extends object>(
 }
 
 /** The same object with the properties of `instead`, and with `moment` called around each step. */
-function wrapSteps<Target extends object>(target: Target, moment: CrashPoint, instead: Partial<Target> = {}): Target {
+export function wrapSteps<Target extends object>(
+  target: Target,
+  moment: CrashPoint,
+  instead: Partial<Target> = {},
+): Target {
   return new Proxy(target, {
     get(_, key) {
       const replaced: unknown = Reflect.get(instead, key)

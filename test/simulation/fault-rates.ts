@@ -128,6 +128,12 @@ export interface DetectorFaultRates {
   readonly instanceDiesAtDetection: number
 }
 
+/** Faults that are aimed at jobs which call other services. */
+export interface PromotionFaultRates {
+  /** The probability that something fails when an attempt becomes a branch, and around the vote or commit of it. */
+  readonly faultAtPromotion: number
+}
+
 /** Turns off the faults that lose committed data or forge messages, because they would excuse wrong effects. */
 export const lossless = {
   failover: 0,

@@ -2,7 +2,13 @@ import type { TransactionId } from '@verdict/protocol'
 import type { DepartingMessage, SeededRandom, SimulatedProcess } from '@verdict/runtime/simulated'
 import type { Bank } from './bank.ts'
 import { DatabaseFaults, databaseFaults } from './database-faults.ts'
-import type { DelegationFaultRates, DetectorFaultRates, FaultRates, SnapshotFaultRates } from './fault-rates.ts'
+import type {
+  DelegationFaultRates,
+  DetectorFaultRates,
+  FaultRates,
+  PromotionFaultRates,
+  SnapshotFaultRates,
+} from './fault-rates.ts'
 import { outcomesIn, readMessage } from './read-message.ts'
 import { Replayer, replayerName } from './replayer.ts'
 import { ServerFaults } from './servers/server-faults.ts'
@@ -50,6 +56,7 @@ type TriggeredFault =
   | 'answerLost'
   | keyof DelegationFaultRates
   | keyof DetectorFaultRates
+  | keyof PromotionFaultRates
   | keyof SnapshotFaultRates
 
 type TimedFault = (typeof timedFaults)[number]
@@ -102,12 +109,10 @@ export class Nemesis {
       const type = sent?.type
       if ((sent?.type === 'commit' || sent?.type === 'alone') && this.happens('reopening', reopening))
         this.#reopen(sent.id)
-      if (type === 'vote' && this.happens('leaderDiesAtVote', leaderDiesAtVote)) this.#killLeaders()
+      if (type === 'vote' && this.happens('leaderDiesAtVote', leaderDiesAtVote)) this.killLeaders()
       if (type !== 'vote' && type !== 'ack' && type !== 'loneDecided') return
       const bank = this.#bankOf(message.from)
-      if (bank === undefined || !this.happens('databaseDiesAtWord', databaseDiesAtWord)) return
-      bank.database.crash()
-      this.#later(() => bank.database.restart())
+      if (bank !== undefined && this.happens('databaseDiesAtWord', databaseDiesAtWord)) this.crashDatabase(bank)
     })
     network.observe((message) => {
       if (this.#atVote.length === 0 || this.#stopped || message.from === replayerName) return
@@ -258,6 +263,12 @@ export class Nemesis {
     this.#later(() => process.running || this.#system.start(process))
   }
 
+  /** Crashes the database of a bank, and starts it again after a while. */
+  crashDatabase({ database }: Bank): void {
+    database.crash()
+    this.#later(() => database.restart())
+  }
+
   /** Takes a participant down now, or after the next vote `prepared`. */
   #leave(go: (bank: Bank) => void): void {
     if (this.#random.chance(leavesAtVote)) this.#atVote.push(go)
@@ -347,7 +358,7 @@ export class Nemesis {
   }
 
   /** Kills all replicas that consider themselves leader. */
-  #killLeaders(): void {
+  killLeaders(): void {
     const leading = this.#system.running().filter((coordinator) => coordinator.status().role === 'leader')
     for (const { replica } of leading.map((coordinator) => coordinator.status())) {
       const process = this.#system.replicas.find(({ name }) => name === replica)

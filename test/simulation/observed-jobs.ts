@@ -21,9 +21,17 @@ export function observeStore<Session extends object>(
   resource: Resource<Session>,
   observe: Observer,
 ): Resource<Session> {
+  return withCallStore(resource, (calls) => observeCalls(calls, observe))
+}
+
+/** Returns the same resource, whose store of jobs is wrapped. */
+export function withCallStore<Session extends object>(
+  resource: Resource<Session>,
+  wrap: (calls: DeferredCallStore) => DeferredCallStore,
+): Resource<Session> {
   const start: Resource<Session>['start'] = async (context) => {
     const facts = await resource.start(context)
-    return facts.calls === undefined ? facts : { ...facts, calls: observeCalls(facts.calls, observe) }
+    return facts.calls === undefined ? facts : { ...facts, calls: wrap(facts.calls) }
   }
   return new Proxy(resource, { get: (target, name) => (name === 'start' ? start : Reflect.get(target, name)) })
 }

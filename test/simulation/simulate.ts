@@ -21,6 +21,7 @@ import { snapshotStates } from './snapshots/snapshot-coverage.ts'
 import { runSnapshotHistory } from './snapshots/snapshot-history.ts'
 import { waitStates } from './statement-hooks.ts'
 import { runVisibilityHistory, visibilityStates } from './visibility/visibility-history.ts'
+import { runWorkflowHistory, workflowStates } from './workflows/workflow-history.ts'
 
 // The checks read the messages of errors, which have their details only in tests and in development.
 process.env['NODE_ENV'] = 'test'
@@ -49,6 +50,7 @@ const usage = `npm run lab -- simulate [--seeds N] [--from S | --seed S] [--with
   --with snapshots=1  run histories of snapshots instead; further --with set the rates of their faults
   --with visibility=1  run histories of reads after locks instead; further --with set the rates of their faults
   --with keys=1  run histories of idempotency keys instead; further --with set the rates of their faults
+  --with workflows=1  run histories of deferred calls that call services instead; further --with set the rates of their faults
 `
 
 /** The separate kinds of histories, by the name that selects them. */
@@ -61,6 +63,7 @@ const kinds = [
   { name: 'snapshots', run: runSnapshotHistory, states: snapshotStates },
   { name: 'visibility', run: runVisibilityHistory, states: visibilityStates },
   { name: 'keys', run: runKeyHistory, states: [...keyStates, ...waitStates] },
+  { name: 'workflows', run: runWorkflowHistory, states: workflowStates },
 ]
 
 const { values, positionals } = parseArgs({

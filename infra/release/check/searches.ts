@@ -152,6 +152,7 @@ const searches: readonly Search[] = [
   ...Object.entries({ bursts: 30, keys: 100 }).map(([kind, seeds]) =>
     simulator(kind, seeds, [[[kind, 1]], [[kind, 1], hooks]]),
   ),
+  simulator('workflows', 100, [[['workflows', 1]]]),
   simulator('short-path', 25, [
     [shortPath],
     [shortPath, ['oneShots', 0], ['lone', 0]],
