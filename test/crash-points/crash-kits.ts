@@ -11,6 +11,7 @@ import {
   type ScriptedPoint,
   trial,
 } from './crash-point.ts'
+import { type PromotionPoint, promotionPointsOf, runPromotionPoint } from './promotion-points.ts'
 import { runPoint } from './run-point.ts'
 import { TestEnvironment } from './test-environment.ts'
 
@@ -28,6 +29,11 @@ export const crashKits: readonly { readonly name: string; readonly kit: CrashKit
  */
 export async function crashAtEveryPoint<P extends TestedParticipant>(test: CrashTest<P>): Promise<CrashReport> {
   const tested = test.define()
+  if (isDeferred(test) && test.standIns !== undefined) {
+    const run = (point: PromotionPoint) => runPromotionPoint(test, point)
+    const runner = { trial: deferredTrial, pointsOf: promotionPointsOf, run }
+    return await runPoints<PromotionPoint>(tested.name, test, runner)
+  }
   await using environment = new TestEnvironment(test, tested.name, ownerOf(test, tested))
   const allPointsOf = (statements: readonly string[], calls: OperationRun['calls']): readonly ScriptedPoint[] => {
     if (isDeferred(test)) return [...deferredPointsOf(statements), ...passedPoints()]

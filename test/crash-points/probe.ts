@@ -14,11 +14,15 @@ export type CrashMoment =
   /** Before and after the COMMIT of a deferred call. */
   | 'committing-job'
   | 'committed-job'
+  /** The local transaction of a deferred call has become a branch. */
+  | 'promoted'
 
 /** What happens in one process of the service. */
 export interface Plan {
   /** The instance is held at this moment until it is released. */
   readonly hold?: CrashMoment
+  /** Ignores that moment until the operation has been called. */
+  readonly awaitsRun?: true
   /** The statement, from 1, that fails instead of running. */
   readonly fail?: number
 }
@@ -55,7 +59,7 @@ export class Probe implements Tap {
 
   /** Called at each moment. Waits for `release` the first time that the planned one is reached. */
   async reach(moment: CrashMoment): Promise<void> {
-    if (this.plan.hold !== moment || this.#isHeld) return
+    if (this.plan.hold !== moment || this.#isHeld || (this.plan.awaitsRun && this.runs.length === 0)) return
     this.#isHeld = true
     this.#reached.resolve('held')
     await this.#released.promise

@@ -56,6 +56,10 @@ export class ServiceProcess {
     return this.#tapped.open.size === 0
   }
 
+  async hasPrepared(): Promise<boolean> {
+    return (await this.#tapped.participant.resource.inDoubt(0, 1)).length > 0
+  }
+
   /** Resolves once no deferred call waits, whatever its delay. */
   async runDeferredCalls(): Promise<void> {
     const { instance } = this

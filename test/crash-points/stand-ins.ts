@@ -2,7 +2,7 @@ import { Refusal } from '@verdict/participant'
 import { cutReason, decodePayload, encodePayload, type Payload } from '@verdict/protocol'
 import { type DelegationRequest, type DelegationResult, httpOperation } from '@verdict/protocol/internal'
 import type { Example } from '../../packages/testing/src/crash-kit/example.ts'
-import { callStandIn, refuseMissing, standInName } from '../../packages/testing/src/crash-kit/stand-ins.ts'
+import { callStandIn, refusalAt, refuseMissing, standInName } from '../../packages/testing/src/crash-kit/stand-ins.ts'
 
 /** Returns the result of a delegated call from its stand-in. */
 export async function answerDelegation(
@@ -16,7 +16,12 @@ export async function answerDelegation(
     const missing = refuseMissing(example, called, name)
     if (missing !== undefined) throw missing
     const input = isRequest ? undefined : decodePayload(args, `The arguments of ${called}.${name}`)
-    const value = await callStandIn({ ...example, refuses: (service) => service === refusing }, called, name, input)
+    const value = await callStandIn(
+      { ...example, refuses: (service) => (refusing === undefined ? undefined : refusalAt({ refusing }, service)) },
+      called,
+      name,
+      input,
+    )
     return {
       kind: 'value',
       value: isRequest ? jsonResponse(value) : encodePayload(value, `The value of ${called}.${name}`),

@@ -78,7 +78,17 @@ function tapCalls(calls: DeferredCallStore, probe: Probe, open: Set<Open>): Defe
 }
 
 function tapCall(call: OpenCall, probe: Probe, open: Set<Open>): OpenCall {
+  const promote = call.promote?.bind(call)
   return overrideMembers(call, {
+    ...(promote && {
+      promote(id) {
+        const branch = promote(id)
+        open.delete(call)
+        open.add(branch)
+        void probe.reach('promoted') // the crash comes before the next message arrives
+        return tapBranch(branch, probe, open)
+      },
+    }),
     commit: (deferred) =>
       probe.request(async () => {
         await probe.reach('committing-job')

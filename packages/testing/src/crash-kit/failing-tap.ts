@@ -8,8 +8,12 @@ import { untilBlocked } from './waiting.ts'
 /** The longest time for which the failure of a statement is held back. */
 export const maxHoldMs = 1_000
 
-/** Returns a tap that injects the failure of a crash point into the first run of the operation. */
-export function failingTap(test: Example, { kind, fail, isRolledBack }: CrashPoint): Tap {
+/**
+ * Returns a tap that injects the failure of a crash point into the first run of the operation.
+ * @param restart replaces the instance, while the run waits
+ */
+export function failingTap(test: Example, point: CrashPoint, restart: () => Promise<void>): Tap {
+  const { kind, fail, isRolledBack, stopsAfterCall } = point
   const runs: OperationRun[] = []
   let exampleKey: string | undefined
   return {
@@ -24,6 +28,7 @@ export function failingTap(test: Example, { kind, fail, isRolledBack }: CrashPoi
     async reach(moment) {
       if (runs.length > 1) return
       if (moment === 'failing') await holdFailure(runs)
+      if (moment === 'after call 1' && stopsAfterCall) await restart()
       if (moment === 'returned' && kind === 'deferred' && isRolledBack)
         throw new Error('The crash kit has rolled this attempt back.')
     },

@@ -41,11 +41,13 @@ export function stuckIn(runs: readonly OperationRun[]): CallOutcome {
 
 /** What the last attempt of a deferred call has returned or thrown, which no caller receives. */
 export function deferredOutcome(runs: readonly OperationRun[]): CallOutcome | undefined {
-  const end = runs.at(-1)?.end
+  const { end, calls = [], attemptError } = runs.at(-1) ?? {}
   if (end === undefined) return undefined
-  if (!end.failed) return { kind: 'value', value: end.result }
-  const reason = { code: reasonCodes.operationFailed, message: describeError(end.result), retryable: false }
-  return { kind: 'refused', reason }
+  // A failed call aborts the attempt even if the operation has caught its error.
+  const hasAborted = calls.length > 0 && attemptError !== undefined
+  if (!end.failed && !hasAborted) return { kind: 'value', value: end.result }
+  const message = describeError(end.failed ? end.result : attemptError)
+  return { kind: 'refused', reason: { code: reasonCodes.operationFailed, message, retryable: false } }
 }
 
 /** Whether a call failed because another transaction holds a lock. */

@@ -6,6 +6,8 @@ import { describeError, type Operation, reasonCodes } from '@verdict/protocol'
 import { httpOperation } from '@verdict/protocol/internal'
 import type { ServedParticipant } from '../in-process.ts'
 import { memoryResource } from '../memory-resource.ts'
+import type { SimulatedDatabase } from '../simulated-resource/database.ts'
+import type { CrashPoint } from './crash-point.ts'
 import type { Example } from './example.ts'
 
 /** The operation with which the stand-in for the `caller` makes the example call. */
@@ -32,8 +34,17 @@ export function refuseMissing(
   return new Refusal(reasonCodes.unknownOperation, message)
 }
 
-/** Whether a service refuses its calls now. */
-export type Refuses = (service: string) => boolean
+/** Returns the error with which a service answers its calls now, instead of running its stand-ins. */
+export type Refuses = (service: string) => Refusal | undefined
+
+/** Returns the error of a service that refuses or is down at a crash point. */
+export function refusalAt(
+  { refusing, down }: Pick<CrashPoint, 'refusing' | 'down'>,
+  service: string,
+): Refusal | undefined {
+  if (service === down) return new Refusal(reasonCodes.unreachable, 'The crash kit has stopped this service.', true)
+  return service === refusing ? new Refusal('crash-kit', 'The crash kit has refused this call.') : undefined
+}
 
 interface StandIns extends Pick<Example, 'standIns'> {
   readonly refuses: Refuses
@@ -44,7 +55,8 @@ interface StandIns extends Pick<Example, 'standIns'> {
  * @throws Refusal
  */
 export async function callStandIn(all: StandIns, called: string, name: string, input?: unknown): Promise<unknown> {
-  if (all.refuses(called)) throw new Refusal('crash-kit', 'The crash kit has refused this call.')
+  const refusal = all.refuses(called)
+  if (refusal !== undefined) throw refusal
   try {
     return await outside(() => all.standIns?.[called]?.[name]?.(input as never))
   } catch (error) {
@@ -53,8 +65,17 @@ export async function callStandIn(all: StandIns, called: string, name: string, i
   }
 }
 
-/** Defines the services around the tested one: those that it calls, and its `caller`. */
-export function defineStandIns(example: Example, tested: string, refuses: Refuses): ServedParticipant[] {
+/**
+ * Defines the services around the tested one: those that it calls, and its `caller`.
+ * @param callLog gets a row in the branch of each call. Without it, the services only read.
+ */
+export function defineStandIns(
+  example: Example,
+  tested: string,
+  refuses: Refuses,
+  callLog?: SimulatedDatabase,
+): ServedParticipant[] {
+  let calls = 0
   const { standIns = {}, caller = tested, call } = example
   const forward = (input: unknown, { on }: CallContext): unknown => on(tested)[call.operation]?.(input)
   const services = new Set([...Object.keys(standIns), caller]).difference(new Set([tested]))
@@ -67,8 +88,12 @@ export function defineStandIns(example: Example, tested: string, refuses: Refuse
     const answers = operations.map((name) => [name, (input: unknown) => answer(name, input)] as const)
     return defineParticipant({
       name: service,
-      resource: memoryResource(),
+      resource: memoryResource(callLog),
       callers: everyCaller,
+      async around({ context }, run) {
+        if (callLog !== undefined) await context.table.put(`call ${++calls}`, service)
+        return await run()
+      },
       operations: { ...Object.fromEntries(answers), [callExample]: forward },
       ...(requests && { http: { server: respondWith(answer), routes: ['* /*'] } }),
     })
