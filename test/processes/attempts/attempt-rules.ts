@@ -259,6 +259,11 @@ export function describeAttempts(start: StartStores): void {
       expect(ending).toEqual(compensated('no-funds'))
     })
 
+    test('is retried if a typed call passes the status of a route on', async () => {
+      const work: Work = (name, context) => inLedger(name, context, throwing(refuse('http-404')))
+      expect(await stage.run(work)).toMatchObject(failed('http-404'))
+    })
+
     test('does not commit alone if it catches the refusal of a typed call', async () => {
       const work: Work = (name, context) => inLedger(name, context, throwing(refuse('no-funds'))).catch(ignore)
       expect(await stage.run(work)).toMatchObject(failed('no-funds'))
