@@ -1,3 +1,4 @@
+import { OpenWork } from '@verdict/context'
 import { expect, test, vi } from 'vitest'
 import { OwnBranches } from '../src/context/own-branches.ts'
 
@@ -7,7 +8,7 @@ test.for([
   [['deadlock', 'resource-refused'], 'deadlock'],
   [[undefined, 'lock-timeout'], 'lock-timeout'],
 ] as const)('an error that two databases explain as %j gets the reason %s', ([codes, expected]) => {
-  const own = new OwnBranches(() => Promise.resolve())
+  const own = new OwnBranches(() => Promise.resolve(), new OpenWork())
   const branches = codes.map((code) => ({ explain: () => code && { code } }))
   vi.spyOn(own, 'branches', 'get').mockReturnValue(branches as never)
   expect(own.explain(new Error('The statement was cancelled.'))?.code).toBe(expected)

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterCommit, connect, type Transaction, type Verdict } from '@verdict/client'
-import { leftBehindMs, maxHeldQueries } from '@verdict/context'
+import { leftBehindMs, maxHeldWork } from '@verdict/context'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { systemClock } from '@verdict/runtime'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
@@ -196,8 +196,8 @@ test('a write that a read-only branch holds is not run if the writer aborts', as
 })
 
 test('too many late queries abort the transaction, instead of being dropped beside its commit', async () => {
-  const { transaction, writes } = writeBeforeOutcome(maxHeldQueries + 1, () => undefined)
-  await expect(transaction).rejects.toThrow(`more than ${maxHeldQueries} queries`)
+  const { transaction, writes } = writeBeforeOutcome(maxHeldWork + 1, () => undefined)
+  await expect(transaction).rejects.toThrow(`more than ${maxHeldWork} queries`)
   const results = await Promise.allSettled(writes)
   expect([results.filter(({ status }) => status === 'fulfilled'), store.alone]).toEqual([[], []])
 })

@@ -471,10 +471,11 @@ test.each([
   const outer = run(async (tx) => {
     await orders.add('orders')
     await failureOf(tx.on('shop').begin(isRefused))
-    await left
+    if (isRefused) await left // after a return, that transaction waits for the outcome
   })
   if (isRefused) await abortedBy(outer)
   else await outer
+  await left
   expect([orders.value('left') - had, ...changes()]).toEqual([1, isRefused ? 0 : 1, 0, 0])
 })
 

@@ -73,19 +73,22 @@ describe.each(serverNames.filter((name) => name !== 'mysql' && isAvailable(name)
     expect(await database.takeChanges()).toEqual([])
   })
 
-  test('a join that follows a write without await aborts the transaction', async () => {
-    using _ = collectWarnings()
+  test('a join that follows a write without await runs after the commit', async () => {
+    let transferring: Promise<void> | undefined
     const transfer = async (): Promise<void> => {
       await note(1)
-      await shop.join(() => note(2))
+      await shop.join(() => note(2), { wait: 'applied' })
     }
-    await expect(run(() => void transfer().catch(ignore))).rejects.toThrow('left behind')
-    expect(await database.takeChanges()).toEqual([])
+    await run(() => {
+      transferring = transfer()
+    })
+    await transferring
+    expect(await database.takeChanges()).toEqual(['note 1', 'note 2'])
   })
 
   test('the budget ends the wait, and the error names the queries that were left running', async () => {
     const hanging = run(() => note(1).then(() => void sleep(5).catch(ignore)), { budgetMs: 2_000 })
-    await expect(hanging).rejects.toThrow('the queries that the callback had left running')
+    await expect(hanging).rejects.toThrow('which the callback had left running')
     await inProcess.idle()
     expect(await database.takeChanges()).toEqual([])
   })
@@ -187,22 +190,6 @@ describe.each(serverNames.filter((name) => name !== 'mysql' && isAvailable(name)
       expect(await database.takeChanges()).toEqual(['note 1'])
     })
 
-    test('join(() => next()) is also exposed if its route reads at once, and writes after a pause', async () => {
-      using _ = collectWarnings()
-      const status = await request(async (response) => {
-        const joined = Promise.withResolvers<void>()
-        const route = async (): Promise<void> => {
-          await knex('cell')
-          await joined.promise
-          await note(1).catch(ignore)
-          response.writeHead(201).end()
-        }
-        await shop.join(() => void route(), { budgetMs: 2_000 })
-        joined.resolve()
-      })
-      expect([status, await database.takeChanges()]).toEqual([500, []])
-    })
-
     test('a route may wait for a late query of a callback that has awaited a read', async () => {
       const status = await request(async (response) => {
         const committed = Promise.withResolvers<void>()
@@ -219,23 +206,18 @@ describe.each(serverNames.filter((name) => name !== 'mysql' && isAvailable(name)
       expect([status, await database.takeChanges()]).toEqual([201, ['note 1']])
     })
 
-    test('a route behind join(() => next()) gets 500, and stores nothing', async () => {
-      using _ = collectWarnings()
-      const errors: unknown[] = []
+    test('a route may wait for a late query of a callback that has awaited nothing', async () => {
       const status = await request(async (response) => {
-        const joined = Promise.withResolvers<void>()
-        const route = async (): Promise<void> => {
-          await joined.promise
-          for (const write of [() => note(1), () => note(2), () => run(() => note(3))])
-            await write().catch((error: Error) => errors.push(error.message))
-          response.writeHead(201).end()
-        }
-        await shop.join(() => void route(), { budgetMs: 1_000 })
-        joined.resolve()
+        const committed = Promise.withResolvers<void>()
+        let late: Promise<void> | undefined
+        await shop.join(() => {
+          late = committed.promise.then(() => note(1))
+        })
+        committed.resolve()
+        await late
+        response.writeHead(201).end()
       })
-      expect([status, await database.takeChanges()]).toEqual([500, []])
-      const advice = expect.stringContaining('use verdict.join in the route')
-      expect(errors).toEqual([advice, advice, expect.stringContaining('An earlier query of this HTTP request')])
+      expect([status, await database.takeChanges()]).toEqual([201, ['note 1']])
     })
   })
 })

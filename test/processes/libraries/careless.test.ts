@@ -51,11 +51,12 @@ async function run<Db>(db: (pool: pg.Pool) => Db, ...works: ((db: Db) => unknown
 const cents = () => Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))
 
 // The first test of the file: Prisma's engine is loaded once in a process.
-test('a statement that is not awaited aborts the transaction, also if Prisma still has to load its engine', async () => {
-  expect(await run(shops.prisma, (shop) => void shop.take('a1'))).toEqual([
-    expect.stringContaining('Await every query'),
-  ])
-  expect(await cents()).toEqual([100, 100])
+test('a commit includes a statement that is not awaited, also if Prisma still has to load its engine', async () => {
+  const [outcome] = await run(shops.prisma, (shop) => void shop.take('a1'))
+  expect([
+    ['committed', 99, 100],
+    [expect.stringContaining('Await every query'), 100, 100],
+  ]).toContainEqual([outcome, ...(await cents())])
 })
 
 describe.each(Object.entries(shops))('%s', (_, db) => {

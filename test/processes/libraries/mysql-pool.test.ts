@@ -58,9 +58,12 @@ const ways: Readonly<Record<string, (text: string) => Promise<unknown>>> = {
 }
 
 /** Runs work as an operation of the shop, and as a transaction callback. */
-const contexts: Readonly<Record<string, (work: () => Promise<unknown>) => Promise<unknown>>> = {
-  'an operation': (work) => client.transaction((tx) => tx.local(shop, async () => void (await work()))),
-  'the transaction callback': (work) => client.transaction(async () => void (await work())),
+const contexts: Readonly<
+  Record<string, (work: () => Promise<unknown>, options?: { budgetMs: number }) => Promise<unknown>>
+> = {
+  'an operation': (work, options) =>
+    client.transaction((tx) => tx.local(shop, async () => void (await work())), options),
+  'the transaction callback': (work, options) => client.transaction(async () => void (await work()), options),
 }
 
 const aborted = (message: RegExp) => ({
@@ -137,12 +140,15 @@ describe.each([
       expect([await notes(), sent]).toEqual(['kept', ['kept']])
     })
 
-    test('is refused if it leaves a transaction of a connection open', async () => {
-      const open = run(async () => {
-        await (await pool.getConnection()).beginTransaction()
-        await pool.query(add, ['a'])
-      })
-      await expect(open).rejects.toMatchObject(aborted(/neither committed nor rolled back/))
+    test('aborts at its budget if it leaves a transaction of a connection open', async () => {
+      const open = run(
+        async () => {
+          await (await pool.getConnection()).beginTransaction()
+          await pool.query(add, ['a'])
+        },
+        { budgetMs: 1_000 },
+      )
+      await expect(open).rejects.toMatchObject({ reason: { code: 'budget-spent' } })
       expect(await notes()).toBe('')
     })
   })

@@ -85,11 +85,18 @@ describe.each(Object.entries(shops))('%s', (name, db) => {
     ['its only one', (shop) => void shop.take('a1')],
     ['one after another', async (shop) => void ((await shop.take('a2')) && shop.take('a1'))],
     ['one beside another', (shop) => void [shop.entries(), shop.take('a1')]],
-  ])('never reports a commit if its operation did not await a statement: %s', async (_, run) => {
-    await expect(once(name.replaceAll(' ', '-'), db, run)).rejects.toMatchObject({
-      reason: { code: 'operation-failed', message: expect.stringContaining('Await every query') },
-    })
-    expect(await Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))).toEqual([100, 100])
+  ])('commits a statement that its operation did not await: %s', async (_, run) => {
+    await once(name.replaceAll(' ', '-'), db, run)
+    expect(await testDb.cents('a1')).toBe(99)
+  })
+
+  test('aborts if a statement that its operation did not await fails', async () => {
+    const careless = async (shop: Shop): Promise<void> => {
+      await shop.take('a1')
+      shop.add('a2').catch(() => undefined)
+    }
+    await expect(once(name.replaceAll(' ', '-'), db, careless)).rejects.toThrow('A constraint was violated')
+    expect(await testDb.cents('a1')).toBe(100)
   })
 
   test('is refused if it writes through the old pool inside an operation', async () => {
@@ -124,12 +131,12 @@ test.each(['drizzle', 'prisma', 'postgres-js'] as const)(
   },
 )
 
-test('postgres.js never reports a commit while a statement still waits for its client to resolve the user', async () => {
+test('postgres.js commits a statement that still waits for its client to resolve the user', async () => {
   const user = () => new Promise<string>((resolve) => setTimeout(() => resolve('shop'), 50))
   const db = postgresJs((branch) => createSql({ ...branch, user }))
   const run = (sql: Sql) => void sql`update account set cents = 7 where id = 'a1'`.execute()
-  await expect(once('till', db, run)).rejects.toMatchObject({ reason: { code: 'operation-failed' } })
-  expect(await testDb.cents('a1')).toBe(100)
+  await once('till', db, run)
+  expect(await testDb.cents('a1')).toBe(7)
 })
 
 test('rehearse reports an operation that takes db and sends nothing, because an await may be missing', async () => {

@@ -1,5 +1,5 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { forbidNested } from '@verdict/context'
+import { forbidNested, holdLateWork } from '@verdict/context'
 import { describeValue, faultInOptions, type Key, makeKey, type Viewed } from '@verdict/protocol'
 import { refuseInCallback } from '../context/surrounding-transaction.ts'
 import { ClientError } from '../core/errors.ts'
@@ -73,6 +73,8 @@ export class GroupElection<V, R extends Registry<R>> implements Election<V, R> {
         'bad-option',
         `lead was given ${describeValue(work)}: expected a function that does the work.`,
       )
+    const late = holdLateWork('separate', 'lead')
+    if (late !== undefined) await late
     forbidNested('A leadership')
     refuseInCallback(
       `lead of ${this.name} was called inside a transaction callback, so the next leader could begin before the commit. Call lead first, and use leadership.transaction(). If it protects nothing in the transaction, call it in outside(() => …).`,

@@ -1,4 +1,5 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { holdLateWork } from '@verdict/context'
 import {
   describeValue,
   faultInOptions,
@@ -146,6 +147,8 @@ export class GroupSetting<V> implements Setting<V> {
 
   async #change(value: Payload | undefined, options: SetOptions): Promise<number> {
     const expect = expectedRevision(value === undefined ? 'delete' : 'set', options)
+    const late = holdLateWork('separate', 'a change of a setting')
+    if (late !== undefined) await late
     this.#beforeChange()
     const operation: SessionOperation = {
       kind: 'set',

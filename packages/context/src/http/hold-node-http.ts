@@ -1,6 +1,7 @@
 import { Agent, type ClientRequest, type RequestOptions } from 'node:http'
 import { watchNodeRequest } from './code-activity.ts'
 import { originInHeader, originOf, takeOver } from './guard-node-http.ts'
+import { headerOfRequest } from './header-value.ts'
 import { holdRequest } from './held-requests.ts'
 import { isJoined, markJoined } from './joined-requests.ts'
 import { mayBeInTransaction, urlsOf } from './network-requests.ts'
@@ -39,6 +40,7 @@ function hold(request: ClientRequest, options: RequestOptions, add: () => void):
   const cancel = holdRequest({
     method: request.method,
     urls: urlsOf(request.path, originOf(request, options?.port), originInHeader(request)),
+    header: (name) => headerOfRequest(request, name),
     bytes: () => request.writableLength,
     body: () => bufferedBody(request),
     send() {

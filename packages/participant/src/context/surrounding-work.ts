@@ -1,6 +1,7 @@
 import {
   currentContext,
   hasAmbientDatabase,
+  isLate,
   surviveRejectionsOf,
   type TransactionScope,
   type UnitOfWork,
@@ -44,7 +45,8 @@ export type SurroundingWork = OperationWork | CallbackWork
  * undefined outside a transaction, and after the end of a branch that has only read.
  */
 export function surroundingWork(): SurroundingWork | undefined {
-  const { kind, phase, operation, transaction } = currentContext()
+  const current = currentContext()
+  const { kind, phase, operation, transaction } = current
   if (kind === 'none' || phase === 'detached') return undefined
   if (kind !== 'callback' && operation instanceof OperationRun) {
     const unit = kind === 'local' ? transaction.unit : operation.unit
@@ -52,7 +54,7 @@ export function surroundingWork(): SurroundingWork | undefined {
       what: `${operation.participant}.${operation.operation}`,
       id: operation.id,
       unit,
-      isLate: operation.isLate && unit.outcome === undefined,
+      isLate: isLate('query', current),
       operation,
       resource: operation.target?.resource,
       isInSnapshot: operation.isInSnapshot && !operation.isClosed,
@@ -67,7 +69,7 @@ export function surroundingWork(): SurroundingWork | undefined {
     what: 'The transaction callback',
     id: transaction.transactionId,
     unit: transaction.unit,
-    isLate: transaction.isLate,
+    isLate: isLate('query', current),
     transaction,
     resource: undefined,
     isInSnapshot: transaction.isSnapshot === true && !transaction.isSealed,
@@ -99,7 +101,5 @@ export function requestingOperation(): OperationRun | undefined {
   const { operation, transaction } = currentContext()
   if (operation !== undefined) return operation instanceof OperationRun ? operation : undefined
   const own = transaction?.ownOperation
-  if (!(own instanceof OperationRun)) return undefined
-  own.isForCallback = true
-  return own
+  return own instanceof OperationRun ? own : undefined
 }

@@ -83,28 +83,24 @@ describe.each(surroundings)('join in %s', (_, surround) => {
     expect(await rows()).toEqual(nothing)
   })
 
-  test('aborts the transaction if it is not awaited, instead of committing half of its work', async () => {
+  test.each(['commits', 'aborts'])('is waited for if it is not awaited, and %s as a whole', async (ending) => {
     const fatalErrors = watchFatalErrors()
     const started = await start(three)
     const { client, rows } = started
-    const [half, ended, failed] = [
-      Promise.withResolvers(),
-      Promise.withResolvers<void>(),
-      Promise.withResolvers<void>(),
-    ]
+    const half = Promise.withResolvers()
     const work = async (): Promise<void> => {
-      const joined = client.join(async (tx) => {
+      void client.join(async (tx) => {
         half.resolve(await call(tx, 'stock', write))
-        await ended.promise
+        await setTimeout(10) // a pause, after the return of the code around it
         await call(tx, 'ledger', write)
+        if (ending === 'aborts') throw new Error('The second half fails.')
       })
-      void joined.finally(failed.resolve)
       await half.promise
     }
-    const { message } = await reasonOf(client.transaction((tx) => surround(tx, work, started)).finally(ended.resolve))
-    expect(message).toContain('verdict.join was still running')
-    await failed.promise
-    expect(await rows()).toEqual(nothing)
+    const transaction = client.transaction((tx) => surround(tx, work, started))
+    if (ending === 'aborts') expect((await reasonOf(transaction)).message).toContain('The second half fails.')
+    else await transaction
+    expect(await rows()).toEqual(ending === 'aborts' ? nothing : { orders: 0, stock: 1, ledger: 1 })
     expect(await fatalErrors()).toEqual([])
   })
 })
@@ -126,21 +122,35 @@ describe('join', () => {
     expect(await reasonOf(client.transaction((tx) => call(tx, 'orders', work)))).toMatchObject({ code: 'sold-out' })
   })
 
-  test('is refused in code that an operation has left behind, and aborts the transaction', async () => {
-    const { client, rows } = await start(three)
-    const returned = Promise.withResolvers<void>()
-    const work = vi.fn<() => void>()
-    let late: Promise<unknown> | undefined
-    const transaction = client.transaction(async (tx) => {
-      await call(tx, 'orders', (orders) => {
-        late = returned.promise.then(() => client.join(work))
-        return write(orders)
+  test.each(['commits', 'aborts'])(
+    'in code that an operation has left behind waits until its caller %s',
+    async (ending) => {
+      const { client, rows } = await start(three)
+      const returned = Promise.withResolvers<void>()
+      const work = vi.fn(() => reserve(client))
+      let late: Promise<unknown> | undefined
+      const transaction = client.transaction(async (tx) => {
+        await call(tx, 'orders', (orders) => {
+          late = returned.promise.then(() => client.join(work)).catch((error: unknown) => error)
+          return write(orders)
+        })
+        returned.resolve()
+        await call(tx, 'orders', write)
+        expect(work).not.toHaveBeenCalled()
+        if (ending === 'aborts') tx.abort()
       })
-      returned.resolve()
-      await expect(late).rejects.toMatchObject({ code: 'transaction-over' })
-    })
-    expect((await reasonOf(transaction)).message).toContain('code that its transaction has left behind')
-    expect(work).not.toHaveBeenCalled()
+      if (ending === 'aborts') expect((await reasonOf(transaction)).message).toContain('requested the abort')
+      else await transaction
+      expect(await late).toEqual(ending === 'aborts' ? expect.objectContaining({ code: 'transaction-over' }) : 1)
+      expect(await rows()).toEqual(ending === 'aborts' ? nothing : { orders: 2, stock: 1, ledger: 1 })
+    },
+  )
+
+  test('that an operation has left running aborts the transaction if it outlasts the budget', async () => {
+    const { client, rows } = await start(three)
+    const work = (): void => void client.join(() => new Promise(() => undefined))
+    const reason = await reasonOf(client.transaction((tx) => call(tx, 'orders', work), { budgetMs: 1_000 }))
+    expect(reason).toMatchObject({ code: 'budget-spent', retryable: true })
     expect(await rows()).toEqual(nothing)
   })
 

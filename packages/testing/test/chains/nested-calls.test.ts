@@ -305,18 +305,20 @@ describe('a call that cannot be delegated (C6)', () => {
     })
   })
 
-  test('aborts the transaction if the operation has not awaited it, and the process survives', async () => {
+  test('is waited for if the operation has not awaited it, and its refusal aborts the transaction', async () => {
     const fatalErrors = watchFatalErrors()
     const store = new AmbientStore()
     const { client, rows } = await start({ ...three, ledger: { ...open, store } })
-    for (const service of ['orders', 'ledger']) {
-      const transaction = client.transaction(async (tx) => {
+    const forget = (service: string, work: typeof write) =>
+      client.transaction(async (tx) => {
         await store.add('n')
-        await call(tx, service, (context) => void call(context, 'stock', write).then(() => 'unawaited'))
+        await call(tx, service, (context) => void call(context, 'stock', work).then(() => 'unawaited'))
       })
-      expect((await reasonOf(transaction)).message).toContain('the call of stock.run was still running')
+    for (const service of ['orders', 'ledger']) {
+      expect(await reasonOf(forget(service, soldOut))).toMatchObject({ code: 'sold-out' })
+      await forget(service, write)
     }
-    expect(await rows()).toEqual(nothing)
+    expect(await rows()).toEqual({ orders: 0, stock: 2, ledger: 2 })
     expect(await fatalErrors()).toEqual([])
   })
 
