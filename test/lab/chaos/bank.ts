@@ -2,11 +2,13 @@ import { appendFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type LmdbStore, lmdb } from '@verdict/lmdb'
 import { mysql } from '@verdict/mysql'
-import { refuse } from '@verdict/participant'
-import { postgres } from '@verdict/postgres'
+import { type CallContext, type DeferredCallContext, refuse } from '@verdict/participant'
+import { type PostgresSession, postgres } from '@verdict/postgres'
+import type { OperationContract } from '@verdict/protocol'
 import type { ResultSetHeader, RowDataPacket } from 'mysql2'
 import { type ServiceOptions, startService } from 'verdict'
 import { z } from 'zod'
+import { signatureOf } from './books.ts'
 import type { DatabaseKind } from './database.ts'
 
 /** What each account holds at first. */
@@ -35,7 +37,41 @@ export interface Total {
 
 const sumOfAccounts = 'select sum(cents) as cents from account'
 
-const confirmed = z.object({ transfer: z.string() })
+const confirmed = z.object({ transfer: z.string(), countersignedBy: z.exactOptional(z.string()) })
+const countersigned = z.object({ transfer: z.string(), countersignedBy: z.string() })
+const signature = z.object({ transfer: z.string(), key: z.string() })
+
+type Signature = z.infer<typeof signature>
+
+/** What one bank knows of itself and of the others. */
+interface SigningBank {
+  readonly name: string
+  readonly operations: {
+    readonly countersign: OperationContract<z.infer<typeof countersigned>, void>
+    readonly sign: OperationContract<Signature, void>
+  }
+}
+
+/** Defers the step that follows a confirmation, if the transfer has one. */
+function deferCountersigning(
+  bank: string,
+  { transfer, countersignedBy }: z.infer<typeof confirmed>,
+  after: DeferredCallContext['after'],
+): void {
+  if (countersignedBy !== undefined) after<SigningBank>(bank).countersign({ transfer, countersignedBy })
+}
+
+/** A deferred call that writes in its own bank and in another one, and so becomes a transaction (rule R43). */
+async function countersign(
+  { transfer, countersignedBy }: z.infer<typeof countersigned>,
+  { on, key }: Pick<CallContext, 'on'> & Pick<DeferredCallContext, 'key'>,
+  write: (signed: Signature) => Promise<unknown>,
+): Promise<void> {
+  const signed = { transfer: signatureOf(transfer), key }
+  await write(signed)
+  await on<SigningBank>(countersignedBy).sign(signed)
+  await pause(replyMs)
+}
 
 /** What operations do outside all transactions. */
 export interface Witness {
@@ -73,6 +109,9 @@ const outbox = { hang: { budgetMs: 2_000 } }
 export type BankOptions = Pick<ServiceOptions, 'name' | 'servers' | 'callers' | 'settings' | 'onEvent'>
 
 export function startBank(options: BankOptions, connectionString: string, witness: Witness) {
+  const addReceipt = async (sql: PostgresSession['sql'], { transfer, key }: Signature): Promise<void> => {
+    await sql.query('insert into receipt values ($1, $2)', [transfer, key])
+  }
   return startService({
     ...options,
     database: postgres({ connectionString }),
@@ -95,12 +134,18 @@ export function startBank(options: BankOptions, connectionString: string, witnes
       /** Deferred by clients until the transfer is committed. */
       confirm: {
         input: confirmed,
-        async run({ transfer }, { sql, key }) {
-          witness.requested(transfer, key)
+        async run(input, { sql, key, after }) {
+          witness.requested(input.transfer, key)
           await pause(replyMs)
-          await sql.query('insert into receipt values ($1, $2)', [transfer, key])
+          await addReceipt(sql, { transfer: input.transfer, key })
+          deferCountersigning(options.name, input, after)
         },
       },
+      countersign: {
+        input: countersigned,
+        run: (input, { sql, on, key }) => countersign(input, { on, key }, (signed) => addReceipt(sql, signed)),
+      },
+      sign: { input: signature, run: (signed, { sql }) => addReceipt(sql, signed) },
       /** Adds up the accounts without a lock, for a snapshot. */
       sum: {
         input: z.undefined(),
@@ -157,6 +202,7 @@ export function startMysqlBank(options: BankOptions, uri: string, witness: Witne
 }
 
 const held = z.number().int().optional()
+const receiptKeys = z.array(z.string()).optional()
 
 export function startVault(options: BankOptions, path: string, accounts: number, witness: Witness) {
   /** A `get` locks its key in a transaction, and takes no lock in a snapshot. */
@@ -165,6 +211,10 @@ export function startVault(options: BankOptions, path: string, accounts: number,
     for (let account = 0; account < accounts; account += 1)
       sum += held.parse(await store.get(`account/${account}`)) ?? openingCents
     return sum
+  }
+  const addReceipt = async (store: LmdbStore, { transfer, key }: Signature): Promise<void> => {
+    const before = receiptKeys.parse(await store.getForUpdate(`receipt/${transfer}`))
+    await store.put(`receipt/${transfer}`, [...(before ?? []), key])
   }
   return startService({
     ...options,
@@ -185,16 +235,18 @@ export function startVault(options: BankOptions, path: string, accounts: number,
       },
       confirm: {
         input: confirmed,
-        async run({ transfer }, { store, key }) {
-          witness.requested(transfer, key)
+        async run(input, { store, key, after }) {
+          witness.requested(input.transfer, key)
           await pause(replyMs)
-          const before = z
-            .array(z.string())
-            .optional()
-            .parse(await store.getForUpdate(`receipt/${transfer}`))
-          await store.put(`receipt/${transfer}`, [...(before ?? []), key])
+          await addReceipt(store, { transfer: input.transfer, key })
+          deferCountersigning(options.name, input, after)
         },
       },
+      countersign: {
+        input: countersigned,
+        run: (input, { store, on, key }) => countersign(input, { on, key }, (signed) => addReceipt(store, signed)),
+      },
+      sign: { input: signature, run: (signed, { store }) => addReceipt(store, signed) },
       sum: { input: z.undefined(), run: (_, { store }) => sumOf(store) },
       total: {
         input: z.undefined(),
@@ -206,5 +258,5 @@ export function startVault(options: BankOptions, path: string, accounts: number,
   })
 }
 
-/** What a client needs to call any of them: all kinds offer the same, except for `confirm` and `hang`. */
+/** What a client needs to call any of them: all kinds offer the same, except for the deferred calls. */
 export type Bank = Awaited<ReturnType<typeof startBank>>

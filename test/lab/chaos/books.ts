@@ -16,6 +16,11 @@ export interface Receipt {
   readonly key: string
 }
 
+/** The name under which the receipts of a transfer's countersignature are stored. */
+export function signatureOf(transfer: string): string {
+  return `${transfer} signed`
+}
+
 /** What a store holds, read beside the service that owns it. */
 export interface Books {
   readonly bank: string

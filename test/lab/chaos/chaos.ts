@@ -31,8 +31,8 @@ hold with the clients' results. Exit code 1 if anything is wrong; logs, ledgers 
   --lanes N    how many transfers each client runs at the same time; the default is 4
   --keep       keeps logs, ledgers and data also when all is well
   --plain-nats runs plain replicas and separate NATS servers instead of verdict server, so that each can be killed without the other
-  --calls N    the same for N minutes, and each transfer defers a call by tx.after. The audit also checks whether each took effect once, and whether
-               requests to other systems were repeated only under their keys
+  --calls N    the same for N minutes, and each transfer defers a call by tx.after. Most of these defer a further one, which calls another bank.
+               The audit also checks whether each took effect once, and whether requests to other systems were repeated only under their keys
   --mysql N    the same for N minutes, with a bank in MySQL, one in PostgreSQL and one in MariaDB
   --locks      instead: processes add to a set in two databases under one lock, while its holder is stopped or killed; for half of the
                time they write under the lease, then they rely on having it. Exit code 1 if anything is lost that was written under it

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Books } from './books.ts'
+import { type Books, signatureOf } from './books.ts'
 import { check, type Evidence } from './checker.ts'
 import type { Begun, Entry, TransferResult } from './ledger.ts'
 
@@ -10,7 +10,8 @@ function begun(transfer: string, cents: number): Begun {
     { bank: 'bank-a', account: 0 },
     { bank: 'vault', account: 1 },
   ] as const
-  return { kind: 'begun', transfer, bankAccounts, cents, way: 'one-shot', confirmedBy: 'bank-a', atMs: 0 }
+  const banks = { confirmedBy: 'bank-a', countersignedBy: 'vault' }
+  return { kind: 'begun', transfer, bankAccounts, cents, way: 'one-shot', ...banks, atMs: 0 }
 }
 
 function resultEntry(transfer: string, what: TransferResult['what']): TransferResult {
@@ -30,6 +31,9 @@ const entries: readonly Entry[] = [
   { kind: 'snapshot', what: 'unavailable', atMs: 3 },
 ]
 
+const confirmed = { transfer: 't1', key: 'x1.1' }
+const signed = { transfer: signatureOf('t1'), key: 'x1.2' }
+
 const bank: Books = {
   bank: 'bank-a',
   balances: new Map([
@@ -37,7 +41,7 @@ const bank: Books = {
     [1, 100],
   ]),
   movements: [{ transfer: 't1', account: 0, cents: -5 }],
-  receipts: [{ transfer: 't1', key: 'x1.1' }],
+  receipts: [confirmed, signed],
   waiting: [],
   ended: [
     { id: 'x1', state: 'committed' },
@@ -54,7 +58,7 @@ const vault: Books = {
     [1, 105],
   ]),
   movements: [{ transfer: 't1', account: 1, cents: 5 }],
-  receipts: [],
+  receipts: [signed],
   waiting: [],
   ended: [{ id: 'x1', state: 'committed' }],
   prepared: [],
@@ -62,7 +66,7 @@ const vault: Books = {
 }
 
 /** The first request had no reply, so the call was tried again. */
-const requests = [...bank.receipts, ...bank.receipts]
+const requests = [confirmed, confirmed]
 
 const sound: Evidence = { books: [bank, vault], entries, requests, openingCents }
 
@@ -81,7 +85,11 @@ test('a transfer without a result may be completely applied', () => {
     movements: [...books.movements, { transfer: 't3', account, cents }],
   })
   const called = { transfer: 't3', key: 'x3.1' }
-  const books = [{ ...moved(bank, -1, 0), receipts: [...bank.receipts, called] }, moved(vault, 1, 1)]
+  const signature = { transfer: signatureOf('t3'), key: 'x3.2' }
+  const books = [
+    { ...moved(bank, -1, 0), receipts: [...bank.receipts, called, signature] },
+    { ...moved(vault, 1, 1), receipts: [...vault.receipts, signature] },
+  ]
   expect(problemsOf({ ...sound, books, requests: [...requests, called] })).toEqual([])
 })
 
@@ -203,6 +211,14 @@ describe('the checker reports a problem if', () => {
       evidence: { requests: [...requests, { transfer: 't1', key: 'x1.2' }] },
       found: 'its request to another system was repeated only under its key',
     },
+    ...[
+      { it: 'a deferred call has written only in its own bank', signatures: [] },
+      { it: 'a deferred call has written twice in the bank that it calls', signatures: [signed, signed] },
+    ].map(({ it, signatures }) => ({
+      it,
+      evidence: { books: [bank, { ...vault, receipts: signatures }] },
+      found: 'a deferred call that calls another bank took effect once in both',
+    })),
     {
       it: 'a deferred call waits',
       evidence: { books: [bank, { ...vault, waiting: ['x1.1'] }] },

@@ -1,4 +1,4 @@
-import type { Books, Receipt } from './books.ts'
+import { type Books, type Receipt, signatureOf } from './books.ts'
 import type { Begun, Entry, TransferResult } from './ledger.ts'
 
 /** What was examined, and what is wrong with it. */
@@ -94,6 +94,7 @@ function deferredCallFindings(
   )
   const requestsByTransfer = Map.groupBy(requests, ({ transfer }) => transfer)
   const deferring = begun.filter(({ confirmedBy }) => confirmedBy !== undefined)
+  const signing = deferring.filter(({ countersignedBy }) => countersignedBy !== undefined)
   const keysOf = (receipts: readonly Receipt[] = []): string => [...new Set(receipts.map(({ key }) => key))].join()
   return [
     {
@@ -102,6 +103,14 @@ function deferredCallFindings(
         const found = (done.get(transfer) ?? []).map(({ bank }) => bank).join()
         const expected = committed.has(transfer) ? confirmedBy : ''
         return found === expected ? [] : [`${transfer}: expected at ${expected || 'none'}, found at ${found || 'none'}`]
+      }),
+    },
+    {
+      what: `a deferred call that calls another bank took effect once in both (${signing.length} transfers)`,
+      problems: signing.flatMap(({ transfer, confirmedBy, countersignedBy }) => {
+        const found = (done.get(signatureOf(transfer)) ?? []).map(({ bank }) => bank).toSorted()
+        const expected = committed.has(transfer) ? [confirmedBy, countersignedBy].toSorted() : []
+        return found.join() === expected.join() ? [] : [`${transfer}: expected at [${expected}], found at [${found}]`]
       }),
     },
     {

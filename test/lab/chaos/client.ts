@@ -88,7 +88,7 @@ function newTransfer(lane: number): Begun {
     bankAccounts: sameAccount(from, to) ? [from, { ...to, account: (to.account + 1) % accounts }] : [from, to],
     cents: ownAccounts ? 1 : 1 + Math.floor(Math.random() * 500),
     way: Math.random() < oneShots ? 'one-shot' : 'interactive',
-    ...(defers && { confirmedBy: pick(banks) }),
+    ...(defers && confirmingBanks()),
     atMs: Date.now(),
   }
 }
@@ -135,10 +135,11 @@ async function runOnce(transfer: Begun, run: number): Promise<TransferResult> {
 
 async function execute(
   client: Verdict,
-  { transfer, id, bankAccounts, cents, way, confirmedBy, atMs }: Begun,
+  { transfer, id, bankAccounts, cents, way, confirmedBy, countersignedBy, atMs }: Begun,
 ): Promise<Receipt> {
   // Every run of a transfer must defer the same calls, so this depends only on its ledger entry.
   const hanging = Math.floor(atMs) % hangEvery === 0 ? { untilMs: atMs + hangMs } : undefined
+  const confirmation = { transfer, ...(countersignedBy !== undefined && { countersignedBy }) }
   const [from, to] = bankAccounts
   const idOption = id === undefined ? {} : { id }
   const moves = [
@@ -149,17 +150,22 @@ async function execute(
     const calls: readonly PlannedCall[] = moves.map(({ target, cents: moved }) =>
       client.call<Bank>(target.bank).move({ transfer, account: target.account, cents: moved }),
     )
-    const after = confirmedBy === undefined ? [] : [client.call<Bank>(confirmedBy).confirm({ transfer })]
+    const after = confirmedBy === undefined ? [] : [client.call<Bank>(confirmedBy).confirm(confirmation)]
     if (confirmedBy !== undefined && hanging) after.push(client.call<Bank>(confirmedBy).hang(hanging))
     return (await client.submit(calls, { ...idOption, after })).receipt
   }
   const work = async (tx: Transaction): Promise<void> => {
     for (const { target, cents: moved } of moves)
       await tx.on<Bank>(target.bank).move({ transfer, account: target.account, cents: moved })
-    if (confirmedBy !== undefined) tx.after<Bank>(confirmedBy).confirm({ transfer })
+    if (confirmedBy !== undefined) tx.after<Bank>(confirmedBy).confirm(confirmation)
     if (confirmedBy !== undefined && hanging) tx.after<Bank>(confirmedBy).hang(hanging)
   }
   return (await (id === undefined ? client.transaction(work) : client.transaction(work, { id }))).receipt
+}
+
+function confirmingBanks(): Pick<Begun, 'confirmedBy' | 'countersignedBy'> {
+  const [confirmedBy, countersignedBy] = [pick(banks), pick(banks)]
+  return { confirmedBy, ...(countersignedBy !== confirmedBy && { countersignedBy }) }
 }
 
 function randomAccount(): BankAccount {

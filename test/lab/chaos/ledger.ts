@@ -11,6 +11,8 @@ export interface Begun {
   readonly way: 'interactive' | 'one-shot'
   /** The bank that gets a call after the commit. */
   readonly confirmedBy?: string
+  /** Another bank, which that bank calls in a further deferred call. */
+  readonly countersignedBy?: string
   readonly atMs: number
 }
 
