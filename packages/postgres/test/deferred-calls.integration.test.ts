@@ -219,6 +219,19 @@ describe('a call that runs', () => {
     expect(await rows()).toHaveLength(1)
   })
 
+  test('stores no call after its transaction has ended unnoticed, even if the session may write', async () => {
+    await using wire = await Wire.to(testDb.server.port)
+    const { facts } = await testDb.startWithFacts({ connectionString: wire.url })
+    const open = (await facts.calls?.open((await deferred()).first, options)) as OpenCall
+    for (const unnoticed of ['rollback', 'set default_transaction_read_only = off']) {
+      const harmless = `select '${'x'.repeat(unnoticed.length)}'`
+      wire.spoil(harmless, unnoticed)
+      await sqlOf(open).query(harmless)
+    }
+    expect(await open.commit(deferring().calls.slice(0, 1))).toMatchObject({ kind: 'refused' })
+    expect(await rows()).toHaveLength(1)
+  })
+
   test('may have quotes and backslashes in its key', async () => {
     const key = `${makeNote().id}.'\\'` as CallKey
     await deferred({ key })
