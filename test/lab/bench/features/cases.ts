@@ -9,7 +9,7 @@ import type { Load, Usage } from './programs/harness.ts'
 import { installProject } from './projects.ts'
 import type { DatabaseKind, System } from './systems.ts'
 
-export type Figure = keyof Usage | 'cpuMs' | 'installedMiB'
+export type Figure = keyof Usage | 'cpuMs' | 'perSecond' | 'installedMiB'
 export type Figures = Partial<Readonly<Record<Figure, number>>>
 
 /** Runs and audits a load, and returns the figures of one operation. */
@@ -24,7 +24,7 @@ export interface Case extends Load {
 }
 
 export interface Feature {
-  /** The name of the peer, for each database. A peer without one for MySQL always runs on PostgreSQL. */
+  /** The name of the peer, for each database. A peer without one for MySQL and MariaDB always runs on PostgreSQL. */
   readonly peer: { readonly postgres: string; readonly mysql?: string }
   readonly hasDatabase: boolean
   /** Runs once before the cases, so that V8 has compiled their code. */
@@ -40,6 +40,17 @@ function startAlone(file: string): Feature['start'] {
     const service = await system.createService(database)
     const program = stack.use(await system.startProgram(file, service))
     return (load) => program.takeTurn(load, service.serverPids)
+  }
+}
+
+/** Starts a program twice, as a service that calls over HTTP and as the service that it calls. */
+function startPair(file: string): Feature['start'] {
+  return async (system, database, stack) => {
+    const [orders, stock] = [await system.createService(database), await system.createService(database)]
+    const { process: server } = stack.use(await system.startProgram(file, stock, { caller: orders.name }))
+    const called = { name: stock.name, url: `http://127.0.0.1:${server.port}` }
+    const caller = stack.use(await system.startProgram(file, orders, { called }))
+    return (load) => caller.takeTurn(load, [server.runningPid, ...orders.serverPids])
   }
 }
 
@@ -125,13 +136,32 @@ const calls: Feature = {
     { title: '100 HTTP calls in turn', figures: ['timeMs'], workload: 'small', count: 2, size: 100 },
     { title: 'An HTTP call with 400 KB each way', figures: ['cpuMs'], workload: 'large', count: 15 },
   ],
-  async start(system, database, stack) {
-    const [orders, stock] = [await system.createService(database), await system.createService(database)]
-    const { process: server } = stack.use(await system.startProgram('calls', stock, { caller: orders.name }))
-    const called = { name: stock.name, url: `http://127.0.0.1:${server.port}` }
-    const caller = stack.use(await system.startProgram('calls', orders, { called }))
-    return (load) => caller.takeTurn(load, [server.runningPid, ...orders.serverPids])
-  },
+  start: startPair('calls'),
+}
+
+/** The cases of chains, with the number of chains in a turn for 1 and for 32 in flight. */
+function chainCases(steps: string, alone: number, together: number): readonly Case[] {
+  const common = { figures: ['perSecond', 'cpuMs'], workload: 'chain' } as const
+  return [
+    { ...common, title: `A chain of 3 ${steps}`, count: alone },
+    { ...common, title: `A chain of 3 ${steps}, 32 in flight`, count: together, inFlight: 32 },
+  ]
+}
+
+const chains: Feature = {
+  peer: { postgres: 'DBOS' },
+  hasDatabase: true,
+  warmUp: [{ workload: 'chain', count: 1_000, inFlight: 32 }],
+  cases: chainCases('local steps', 50, 200),
+  start: startAlone('chains'),
+}
+
+const remoteChains: Feature = {
+  peer: { postgres: 'DBOS' },
+  hasDatabase: true,
+  warmUp: [{ workload: 'chain', count: 320, inFlight: 32 }],
+  cases: chainCases('steps in two services', 20, 128),
+  start: startPair('chains'),
 }
 
 const start: Feature = {
@@ -178,4 +208,14 @@ const size: Feature = {
 }
 
 /** The features by the names that `--only` accepts. */
-export const features = { locks, outbox, write, calls, start, command, size } as const
+export const features = {
+  locks,
+  outbox,
+  chains,
+  'remote-chains': remoteChains,
+  write,
+  calls,
+  start,
+  command,
+  size,
+} as const

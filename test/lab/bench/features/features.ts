@@ -14,12 +14,12 @@ import type { Load } from './programs/harness.ts'
 import { addPrograms, installProject, type Project, packedFile } from './projects.ts'
 import { type DatabaseKind, databaseNames, System } from './systems.ts'
 
-const usage = `npm run lab -- bench features [--only ${Object.keys(features).join()}] [--database postgres,mysql] [--before FOLDER] [--packed FILE] [--rounds 5] [--quick]
+const usage = `npm run lab -- bench features [--only ${Object.keys(features).join()}] [--database ${Object.keys(databaseNames).join()}] [--before FOLDER] [--packed FILE] [--rounds 5] [--quick]
 
 Packs and installs Verdict, runs each case in turns with its peer, and prints a Markdown table. The figures are medians
-for one operation, or for one call of a backlog. A ratio below 1 means that Verdict needs less. Linux only.
+for one operation, or for one call of a backlog. A ratio is Verdict's figure divided by the peer's. Linux only.
 --database chooses the databases. The default is postgres.
---before also measures another checkout, or a file from npm run pack.
+--before also measures another checkout, or a file from npm run pack, and divides this build's figures by its figures.
 --packed measures this file, instead of packing this checkout.
 --quick runs one round with a twentieth of the operations. It checks the benchmark, but its figures mean little.
 `
@@ -31,6 +31,7 @@ const longDivisor = 5
 
 const labels: Readonly<Record<Figure, { readonly name: string; readonly unit: string }>> = {
   timeMs: { name: 'time', unit: ' ms' },
+  perSecond: { name: 'rate per second', unit: '' },
   cpuMs: { name: 'CPU time', unit: ' ms' },
   serviceCpuMs: { name: "the service's CPU time", unit: ' ms' },
   roundTrips: { name: 'round trips', unit: '' },
@@ -71,7 +72,7 @@ async function bench(): Promise<void> {
     ...projects.map((project) => stack.use(new System(project, 'verdict'))),
   ]
 
-  const before = values.before === undefined ? [] : ['Before', 'Ratio before']
+  const before = values.before === undefined ? [] : ['Before', 'Ratio before', 'Change']
   const heading = ['Case', 'Peer', "Peer's figure", "Verdict's figure", 'Ratio', ...before]
   const table = [heading, heading.map(() => '---')]
   try {
@@ -104,8 +105,9 @@ async function measureFeature(
   database: DatabaseKind,
 ): Promise<string[][]> {
   const { peer, hasDatabase } = feature
-  const peerDatabase = peer[database] === undefined ? 'postgres' : database
-  const peerName = peer[database] ?? (hasDatabase ? `${peer.postgres}, on PostgreSQL` : peer.postgres)
+  const nativePeer = database === 'postgres' ? peer.postgres : peer.mysql
+  const peerDatabase = nativePeer === undefined ? 'postgres' : database
+  const peerName = nativePeer ?? (hasDatabase ? `${peer.postgres}, on PostgreSQL` : peer.postgres)
   const prefix = hasDatabase && database !== 'postgres' ? `${databaseNames[database]}: ` : ''
 
   await using stack = new AsyncDisposableStack()
@@ -138,12 +140,17 @@ async function takeTurns(turns: readonly Turn[], load: Load, roundCount: number)
   return entries.map(({ results }) => results)
 }
 
-/** Returns the peer's figure, and the figure and the ratio of each build. */
+/** Returns the peer's figure, the figure and the ratio of each build, and the ratio of two builds. */
 function formatCells(results: readonly Figures[][], figure: Figure): readonly string[] {
   const [ofPeer = [], ...ofBuilds] = results.map((all) => all.map((figures) => figures[figure] ?? Number.NaN))
   const formatMedian = (samples: readonly number[]): string =>
     `${median(samples).toLocaleString('en', { maximumSignificantDigits: 3 })}${labels[figure].unit}`
-  const formatRatio = (samples: readonly number[]): string =>
-    formatEstimate(estimate(samples.map((sample, round) => sample / (ofPeer[round] ?? Number.NaN))))
-  return [formatMedian(ofPeer), ...ofBuilds.flatMap((samples) => [formatMedian(samples), formatRatio(samples)])]
+  const formatRatio = (samples: readonly number[], base: readonly number[]): string =>
+    formatEstimate(estimate(samples.map((sample, round) => sample / (base[round] ?? Number.NaN))))
+  const [current = [], before] = ofBuilds
+  return [
+    formatMedian(ofPeer),
+    ...ofBuilds.flatMap((samples) => [formatMedian(samples), formatRatio(samples, ofPeer)]),
+    ...(before ? [formatRatio(current, before)] : []),
+  ]
 }

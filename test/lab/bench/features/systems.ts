@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createConnection } from 'mysql2/promise'
 import { Cluster } from '../../../../infra/servers/cluster.ts'
-import { type MysqlServer, mysqlPrograms, startMysql } from '../../../../infra/servers/mysql.ts'
+import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../../infra/servers/mysql.ts'
 import { type PostgresServer, startPostgres } from '../../../../infra/servers/postgres.ts'
 import { Process } from '../../../../infra/servers/process.ts'
 import { query } from '../../../../infra/servers/query.ts'
@@ -12,7 +12,7 @@ import { UsageError } from '../common/options.ts'
 import type { Load, Request, Settings, Usage } from './programs/harness.ts'
 import type { Project } from './projects.ts'
 
-export const databaseNames = { postgres: 'PostgreSQL', mysql: 'MySQL' } as const
+export const databaseNames = { postgres: 'PostgreSQL', mysql: 'MySQL', mariadb: 'MariaDB' } as const
 export type DatabaseKind = keyof typeof databaseNames
 
 /** Enough for the 8 lanes of `programs/write.ts`. */
@@ -54,11 +54,11 @@ export class System implements AsyncDisposable {
   async createService(kind: DatabaseKind): Promise<Service> {
     this.#services += 1
     const name = `service${this.#services}`
-    this.#servers[kind] ??= this.#stack.use(await (kind === 'mysql' ? startMysqlServer() : startPostgres()))
+    this.#servers[kind] ??= this.#stack.use(await (kind === 'postgres' ? startPostgres() : startMysqlServer(kind)))
     if (!this.isPeer) this.#cluster ??= await this.#startCluster()
     const server = this.#servers[kind]
     const databaseUrl = new URL(`/${name}`, server.url).href
-    const run = kind === 'mysql' ? runOnMysql : (url: string, text: string) => query({ url }, text)
+    const run = kind === 'postgres' ? (url: string, text: string) => query({ url }, text) : runOnMysql
     const items = Array.from({ length: itemCount }, (_, index) => `(${index + 1}, 0)`)
     await run(server.url, `create database ${name}`)
     await run(
@@ -124,14 +124,14 @@ export class Program implements AsyncDisposable {
   }
 
   /** Prepares, measures and audits one turn. `cpuMs` includes the other processes, with PostgreSQL's backends. */
-  async takeTurn(load: Load, otherPids: readonly number[]): Promise<Usage & { readonly cpuMs: number }> {
+  async takeTurn(load: Load, otherPids: readonly number[]): Promise<Usage & Record<'cpuMs' | 'perSecond', number>> {
     await this.#request({ step: 'prepare', load })
     const readCpuMs = startCpuMeter(() => otherPids.flatMap((pid) => [pid, ...childrenOf(pid, 'postgres')]))
     await this.#request({ step: 'run', load })
     const othersMs = readCpuMs()
     const { usage } = this
     await this.#request({ step: 'audit', load })
-    return { ...usage, cpuMs: usage.serviceCpuMs + othersMs / load.count }
+    return { ...usage, cpuMs: usage.serviceCpuMs + othersMs / load.count, perSecond: 1_000 / usage.timeMs }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -150,9 +150,10 @@ export class Program implements AsyncDisposable {
 }
 
 /** The data is on the same disk as PostgreSQL's, and the isolation level is the one that Verdict asks for. */
-function startMysqlServer(): Promise<MysqlServer> {
-  const programs = mysqlPrograms()
-  if (programs === undefined) throw new UsageError('MySQL is not available: put mysqld or micromamba on PATH.')
+function startMysqlServer(kind: 'mysql' | 'mariadb'): Promise<MysqlServer> {
+  const [programs, needed] =
+    kind === 'mysql' ? [mysqlPrograms(), 'mysqld or micromamba'] : [mariaDbPrograms(), 'mariadbd']
+  if (programs === undefined) throw new UsageError(`${databaseNames[kind]} is not available: put ${needed} on PATH.`)
   const settings = [...programs.settings, '--transaction-isolation=READ-COMMITTED']
   return startMysql({ ...programs, settings }, [], tmpdir())
 }
