@@ -43,6 +43,7 @@ test('`npm run example` lists the examples if the name is unknown', async () => 
     'locks',
     'nestjs',
     'outbox',
+    'payout',
     'prisma',
     'quickstart',
     'several-databases',

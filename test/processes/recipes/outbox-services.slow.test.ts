@@ -20,7 +20,10 @@ console.log('listens')`
 
 const orders = `${createPool}
 ${file('examples/outbox/cancel.ts')}
-${block('docs/guides/outbox.md', 'function expire')}
+// ${advice('docs/guides/outbox.md', 'run each in `outside`, with a different `idempotencyKey` such as')}
+async function expire(order, { key }) {
+  await outside(() => verdict.join(() => cancelAndRestock(order), { idempotencyKey: \`\${key}/\${order}\` }))
+}
 const waiting = []
 const cancelAndRestock = (order) => verdict.join(async (tx) => {
   await pool.query('insert into expiries values ($1)', [order])
@@ -57,7 +60,7 @@ ${serveHandlers}`
 const checkout = `
 import { startService } from 'verdict'
 const verdict = await startService({ name: 'checkout' })
-async function buy(cents, cart = cents) { ${block('docs/guides/outbox.md', 'otherwise: verdict.call')} }
+async function buy(cents, cart = cents) { ${block('docs/guides/outbox.md', '.cancel({ order })')} }
 const handlers = { buy: ({ amounts }) => Promise.all(amounts.map((cents) => buy(cents))) }
 ${serveHandlers}`
 

@@ -8,12 +8,11 @@ import { awaitCalls, createPool, serveHandlers } from './outbox/programs.ts'
 const books = { name: 'books', code: `${file('examples/outbox/books.ts')} console.log('listens')` }
 
 const reports = `${createPool}
-${block('docs/guides/outbox.md', 'function expire')}
-const cancelAndRestock = () => pool.query('insert into expiries default values')
 const verdict = await startService({ name: 'reports', database: pool, schedules: { expire: '@yearly' }, callers: [], operations: {
-  async expire(_, context) {
-    await expire(1, context)
-    if (context.attempt === 1) throw new Error('The attempt fails after its transaction has committed.')
+  async expire(_, { on, attempt }) {
+    await pool.query('insert into expiries default values')
+    await on('stock').restock()
+    if (attempt === 1) throw new Error('The attempt fails after its call.')
   },
   async count() {
     const { rows } = await pool.query('select runs from counter for update')
@@ -24,13 +23,19 @@ const verdict = await startService({ name: 'reports', database: pool, schedules:
 const handlers = { count: () => verdict.transaction((tx) => tx.after('reports').count()) }
 ${serveHandlers}`
 
+const stock = `${createPool}
+const restock = async () => void (await pool.query('insert into returns default values'))
+await startService({ name: 'stock', database: pool, callers: ['reports'], operations: { restock } })
+console.log('listens')`
+
 const running = testRecipes(
   {
     databases: {
       books: { schema: 'create table closings (due_at timestamptz)' },
       reports: { schema: 'create table expiries (); create table counter as select 0 as runs' },
+      stock: { schema: 'create table returns ()' },
     },
-    services: { books, second: books, reports: { code: reports } },
+    services: { books, second: books, stock: { code: stock }, reports: { code: reports } },
   },
   [],
 )
@@ -86,8 +91,8 @@ test('runs that lock a row do not overlap, even if they outlast the lock timeout
   expect(await running().database('reports').query('select runs from counter')).toEqual([{ runs: 2 }])
 })
 
-test('a transaction in a run that is retried commits once', async () => {
-  advice('docs/guides/schedules.md', 'To change several services, it needs [a separate transaction]')
+test('a run that calls another service and is retried commits once in both', async () => {
+  advice('docs/guides/schedules.md', 'It can [call other services]')
   const [service, database] = [running().service('reports'), running().database('reports')]
   await expect.poll(() => database.query('select from verdict.schedule')).not.toEqual([])
   await service.kill()
@@ -96,4 +101,5 @@ test('a transaction in a run that is retried commits once', async () => {
   await service.line(/The attempt fails/)
   await awaitCalls(running(), 'reports')
   expect(await database.query('select from expiries')).toHaveLength(1)
+  expect(await running().database('stock').query('select from returns')).toHaveLength(1)
 })
