@@ -4,7 +4,8 @@ import type { ServerResponse } from 'node:http'
 // Express and Fastify do not wait for `next()` or `done()`, so a middleware cannot wrap a transaction around them. This
 // file notices when such a call starts a further handler of the request.
 
-type OnHandler = (response: unknown) => void
+/** Returns the function to call if the framework has passed an error on instead of starting the handler. */
+type OnHandler = (response: unknown) => (() => void) | undefined
 
 /** The methods with which a layer of Express 5 and of Express 4 starts its handler. Errors take another method. */
 const layerMethods = ['handleRequest', 'handle_request']
@@ -21,7 +22,17 @@ export function watchHandlers({ req }: ServerResponse, onHandler: OnHandler): vo
   if (layer !== undefined) watchLayers(Object.getPrototypeOf(layer), onHandler)
   if (isWatchingFastify) return
   isWatchingFastify = true
-  subscribe('tracing:fastify.request.handler:start', (message) => onHandler(Object(message).reply?.raw))
+  watchFastify(onHandler)
+}
+
+/** Fastify also announces a start if a hook has called `done(error)`. It then reports the error before the end. */
+function watchFastify(onHandler: OnHandler): void {
+  const starting = new WeakMap<object, ReturnType<OnHandler>>()
+  const listen = (event: string, listener: (message: object) => unknown): void =>
+    subscribe(`tracing:fastify.request.handler:${event}`, (message) => listener(Object(message)))
+  listen('start', (message) => starting.set(message, onHandler(Object(message).reply?.raw)))
+  listen('error', (message) => starting.get(message)?.())
+  listen('end', (message) => starting.delete(message))
 }
 
 function watchLayers(prototype: object, onHandler: OnHandler): void {
