@@ -165,7 +165,7 @@ const counting = defineParticipant({ name: 'shop', resource: memoryResource(), o
 type Counting = typeof counting
 
 /** A resource in memory whose branches commit only if `vote` resolves to true. */
-function withVote(vote: () => Promise<boolean>): ReturnType<typeof memoryResource> {
+export function withVote(vote: () => Promise<boolean>): ReturnType<typeof memoryResource> {
   const resource = memoryResource()
   const open = resource.open.bind(resource)
   resource.open = async (options) => {
