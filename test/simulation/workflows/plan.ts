@@ -28,7 +28,7 @@ export interface Step extends Work {
   readonly kind: 'deferred call' | 'compensation' | 'scheduled call'
   /** The endings of its first runs. Later runs return. */
   readonly endings: readonly Ending[]
-  /** What it does with the error of a typed call. Careless code ignores it, or takes every error for a refusal. */
+  /** What it does with the error of a call. Careless code ignores it, or takes every error for a refusal. */
   readonly onError: 'rethrows' | 'ignores' | 'refuses'
   readonly compensation?: Step
 }

@@ -1,12 +1,10 @@
 import type { CallRefusal } from '@verdict/protocol'
 import type { Bank } from '../bank.ts'
+import { refusalCode } from '../chains/call-tree.ts'
 import { runRow, tallyRow } from '../chains/rows.ts'
 import type { Reached } from '../coverage-report.ts'
 import { InvariantError } from '../invariant-error.ts'
 import { type Ending, failures, partsOf, type Step, type Work } from './plan.ts'
-
-/** The code of every planned refusal. */
-export const declined = 'declined'
 
 const kinds = ['deferred call', 'compensation', 'scheduled call'] as const
 
@@ -125,7 +123,9 @@ export class WorkflowChecker {
     }
     if (this.#hasEffect(origin)) return `although ${origin.name} has taken effect`
     const hasRefused = this.#runs.get(origin as Step)?.some(({ ending }) => ending.endsWith('refuses'))
-    return hasRefused && refusal?.code === declined ? undefined : `after ${refusal?.code}, which no service has refused`
+    return hasRefused && refusal?.code === refusalCode
+      ? undefined
+      : `after ${refusal?.code}, which no service has refused`
   }
 
   #checkStep(step: Step, isDeferred: boolean): void {

@@ -4,6 +4,7 @@ import { encodePayload, type OperationContract, participantName } from '@verdict
 import type { SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import type { SimulatedSession } from '@verdict/testing'
 import type { Bank, CustomService } from '../bank.ts'
+import { refusalCode } from '../chains/call-tree.ts'
 import { post, routeTo } from '../chains/http-route.ts'
 import { runRow, sharedRow, tallyRow } from '../chains/rows.ts'
 import type { ObservedClient } from '../clients.ts'
@@ -11,7 +12,7 @@ import { connectOwner } from '../short-path.ts'
 import { bankNames, type CustomWorkload } from '../system.ts'
 import type { Ending, Planner, Step, Work } from './plan.ts'
 import type { PromotionFaults } from './promotion-faults.ts'
-import { declined, type Run, type WorkflowChecker } from './workflow-checker.ts'
+import type { Run, WorkflowChecker } from './workflow-checker.ts'
 
 /** The input of a called operation. */
 interface Input {
@@ -83,7 +84,7 @@ export class WorkflowWorkload implements CustomWorkload {
       callers: ['teller', ...bankNames],
       operations: { work, step, tick },
       ...(name === this.#options.scheduledAt && { schedules: { tick: '* * * * *' } }),
-      ...routeTo(work),
+      ...routeTo(work, 402),
     }).serve(options)
   }
 
@@ -114,7 +115,7 @@ export class WorkflowWorkload implements CustomWorkload {
     const work = this.#planner.find(name)
     await perform(work, run, context, (call) => send(call, { name: call.name, run }, context))
     if (ending === 'callee fails') throw new Error('The called service has failed.')
-    if (ending === 'callee refuses') throw refuse(declined)
+    if (ending === 'callee refuses') throw refuse(refusalCode)
     return 0
   }
 
@@ -133,20 +134,18 @@ export class WorkflowWorkload implements CustomWorkload {
     })
     if (run.ending === 'hangs' && step.calls.length === 0) await sleep(world, hangMs)
     if (run.ending === 'throws') throw new Error('The step has failed.')
-    if (run.ending === 'refuses') throw refuse(declined)
+    if (run.ending === 'refuses') throw refuse(refusalCode)
     if (!hasFailedCall && run.ending === 'returns') this.#checker.onReturn(run)
   }
 
   #handleError({ step, ending }: Run, call: Work, error: unknown): void {
     // A status is no refusal, unless the operation turns it into one.
-    if (call.isHttp) throw ending === 'callee refuses' ? refuse(declined) : error
-    if (step.onError === 'rethrows' || Object(error).code === declined) throw error
+    if (call.isHttp && ending === 'callee refuses') throw refuse(refusalCode)
+    if (step.onError === 'rethrows' || Object(error).code === refusalCode) throw error
     if (step.onError === 'ignores') {
       this.#checker.reach('step ignores a failed call')
       return
     }
-    // The error of a route that the callee has called is a status, so this refusal would be final.
-    if (call.calls.some(({ isHttp }) => isHttp)) throw error
     this.#checker.reach('step refuses because of an outage')
     throw refuse('outage')
   }
