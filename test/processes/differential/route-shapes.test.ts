@@ -1,5 +1,8 @@
 // Generates the programs in which the one session of a branch has stored wrong rows on PostgreSQL, or would store them
 // after a change that looks harmless. packages/postgres/DESIGN.md has those changes. The examples always run first.
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { outside } from '@verdict/client'
 import { startInProcess } from '@verdict/testing'
 import * as fc from 'fast-check'
@@ -35,6 +38,7 @@ await admin.query(`
     update account set cents = cents - new.cents where id = 1; return null;
   end $$;
   create trigger debit after insert on fee for each row execute function debit();
+  create function log_call() returns void language sql as 'insert into audit values (0)';
   create table sale (); create function once() returns trigger language plpgsql as $$ begin set local app.has_run = on; return null; end $$;
   create trigger once after insert on sale for each row execute function once()`)
 
@@ -218,6 +222,20 @@ describe('at READ COMMITTED', () => {
       const refused = expect.stringContaining('multiple commands')
       expect(await observe(() => places.callback(code))).toEqual([refused, ...untouched])
     })
+  })
+
+  test.for([
+    ['select log_call()', 500],
+    ['select balance_after_lock()', 200],
+  ] as const)('a handler that responds inside its transaction after %s gets %i', async ([text, status]) => {
+    let running: Promise<unknown> | undefined
+    await using http = createServer((_, response) => {
+      running = places.callback(() => pool.query(text).then(() => void response.end())).catch(ignore)
+    })
+    await once(http.listen(0, '127.0.0.1'), 'listening')
+    const response = await fetch(`http://127.0.0.1:${(http.address() as AddressInfo).port}`, { method: 'POST' })
+    await Promise.all([response.text(), running])
+    expect(response.status).toBe(status)
   })
 
   describe("a route's failure that it catches", () => {
