@@ -107,10 +107,11 @@ function deferredCallFindings(
     },
     {
       what: `a deferred call that calls another bank took effect once in both (${signing.length} transfers)`,
-      problems: signing.flatMap(({ transfer, confirmedBy, countersignedBy }) => {
-        const found = (done.get(signatureOf(transfer)) ?? []).map(({ bank }) => bank).toSorted()
-        const expected = committed.has(transfer) ? [confirmedBy, countersignedBy].toSorted() : []
-        return found.join() === expected.join() ? [] : [`${transfer}: expected at [${expected}], found at [${found}]`]
+      problems: signing.flatMap(({ transfer, confirmedBy = '', countersignedBy = '' }) => {
+        const signers = (done.get(signatureOf(transfer)) ?? []).map(({ bank }) => bank)
+        const found = signers.toSorted().join()
+        const expected = committed.has(transfer) ? [confirmedBy, countersignedBy].toSorted().join() : ''
+        return found === expected ? [] : [`${transfer}: expected at ${expected || 'none'}, found at ${found || 'none'}`]
       }),
     },
     {

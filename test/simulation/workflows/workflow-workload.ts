@@ -3,7 +3,7 @@ import { type CallContext, type DeferredCallContext, defineParticipant, refuse }
 import { encodePayload, type OperationContract, participantName } from '@verdict/protocol'
 import type { SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import type { SimulatedSession } from '@verdict/testing'
-import type { Bank, CustomService } from '../bank.ts'
+import type { CustomService } from '../bank.ts'
 import { refusalCode } from '../chains/call-tree.ts'
 import { post, routeTo } from '../chains/http-route.ts'
 import { runRow, sharedRow, tallyRow } from '../chains/rows.ts'
@@ -88,7 +88,7 @@ export class WorkflowWorkload implements CustomWorkload {
     }).serve(options)
   }
 
-  createClients(_: readonly Bank[]): readonly ObservedClient[] {
+  createClients(): readonly ObservedClient[] {
     const process = this.#simulation.process('teller', (world) => this.#beginWorkflows(world))
     this.#teller = { process, results: [], isDone: false }
     return [this.#teller]
