@@ -32,12 +32,12 @@ describe('a shared queue of p-queue 8', () =>
     return (job) => queue.add(job)
   }))
 
-test('a shared queue is found even if it makes only some runs fail, and the data is right', async () => {
+test('a shared queue is found even if it delays only some runs', async () => {
   const limit = pLimit(3)
   await expectFaults(
     ordering((n) => limit(() => reserve(n))),
     ['overlap'],
-    'a transaction that did not wait for it',
+    'A queue, a limiter or a batching client',
   )
 })
 

@@ -95,7 +95,8 @@ export const promotionRules: readonly Rule[] = [
         const promoted = await promote(fixture, resource, calls, 'a')
         if (promoted === undefined) return
         const { id } = promoted.note
-        const [holder, waiter] = [fixture.note().id, fixture.note().id]
+        const holder = fixture.note().id
+        const waiter = fixture.note().id
         const holding = await resource.open({ lockTimeoutMs: longMs, id: holder })
         const waiting = await resource.open({ lockTimeoutMs: longMs, id: waiter })
         await fixture.store.write(holding.session, 'b', 'held')
