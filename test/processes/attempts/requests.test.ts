@@ -1,8 +1,10 @@
 // What an attempt does whatever its resource is.
+import { AsyncResource } from 'node:async_hooks'
 import { request } from 'node:http'
 import { spanAttributes, spanNames } from '@verdict/protocol/telemetry'
 import axios from 'axios'
 import * as undici from 'undici'
+import { afterCommit } from 'verdict'
 import { afterAll, expect, test } from 'vitest'
 import { Recorded } from '../../../packages/participant/test/recorded.ts'
 import { type Service, Stage } from './stage.ts'
@@ -79,4 +81,18 @@ test('the span of the transaction is a child of the span of its attempt', async 
   const children = recorded.spans.filter((span) => span.parentSpanContext?.spanId === attempt?.spanContext().spanId)
   const transactions = children.filter((span) => span.name === spanNames.transaction)
   expect(transactions.map(({ attributes }) => attributes[spanAttributes.transaction])).toEqual([id])
+})
+
+test('a late afterCommit runs if the branch learns of the commit before the attempt does', async () => {
+  const seen: string[] = []
+  const job = await stage.defer(async (counter, { on }) => {
+    await on<Service>('ledger').run(stage.step(counter, () => stage.ledger.add(counter)))
+    const late = AsyncResource.bind(() => afterCommit(() => seen.push('late')))
+    stage.isLost = ({ type }) => type === 'decided'
+    afterCommit(() => {
+      late()
+      stage.isLost = undefined
+    })
+  })
+  expect([await stage.ending(job), seen]).toEqual([{ state: 'done', runs: 1, market: 1, ledger: 1 }, ['late']])
 })

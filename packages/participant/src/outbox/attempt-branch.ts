@@ -117,6 +117,8 @@ export class AttemptBranch implements BranchHandle {
     const owner = hasSucceeded ? promotion.branch : undefined
     if (owner !== undefined) {
       this.unit.isSealed = true
+      // The branch may run its callbacks before the client knows the outcome, and would miss those of late work.
+      this.unit.commitWith(owner.unit)
       this.callbacks.moveInto(owner.callbacks)
       owner.deferred.push(...this.deferred)
     }
