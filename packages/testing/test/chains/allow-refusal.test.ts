@@ -169,6 +169,21 @@ describe('a transaction survives an allowed refusal (C8)', () => {
     expect([store.alone, called]).toEqual([[], []])
   })
 
+  test('although the refused code makes a late call, which is rejected', async () => {
+    const { client, rows } = await start(three)
+    let late = (): Promise<unknown> => Promise.resolve()
+    const leaveCode: Step = (stock) => {
+      late = AsyncResource.bind(() => call(stock, 'ledger', write).catch((error) => error.code))
+    }
+    const { value } = await client.transaction(async (tx) => {
+      await attempt(tx, 'stock', declineAfter(leaveCode))
+      const code = await late()
+      await call(tx, 'stock', write)
+      return code
+    })
+    expect([value, await rows()]).toEqual(['nested-call', { ...none, stock: 1 }])
+  })
+
   test('and a late query of an accepted call waits for the commit, as usual', async () => {
     const store = new AmbientStore()
     const { client, rows } = await start({ stock: { ...open, store } })
