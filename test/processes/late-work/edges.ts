@@ -272,6 +272,24 @@ export function testEdges(system: System): void {
       expect(await idsFrom(first)).toEqual([first, last])
     })
 
+    test('do not delay the next call of the transaction, which reads through that connection', async () => {
+      const id = system.nextId()
+      let inFirstCall: ReturnType<typeof AsyncLocalStorage.snapshot> | undefined
+      let late: Promise<unknown> | undefined
+      await system.run('operation', {
+        async code() {
+          inFirstCall ??= AsyncLocalStorage.snapshot()
+          await connection.query('select 1')
+        },
+        async afterCall(tx) {
+          late = inFirstCall?.(() => connection.query(add(id)))
+          await tx.on('stock').run()
+        },
+      })
+      await late
+      expect(await idsFrom(id)).toEqual([id])
+    })
+
     test('are rejected after an abort if they write, and the library can roll back', async () => {
       const id = system.nextId()
       expect(await sendLate(['begin', add(id), 'rollback'], decline)).toEqual([true, false, true])
