@@ -1,5 +1,5 @@
-// A middleware that calls next() in a transaction callback without waiting for the route, beside correct middleware that
-// looks similar.
+// A middleware that calls next() in a transaction callback without waiting for the route, beside correct
+// middleware that looks similar.
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { createServer } from 'node:http'

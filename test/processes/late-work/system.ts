@@ -33,8 +33,8 @@ const contract = defineParticipant({
 export type Services = Record<'ledger' | 'stock' | 'cache' | 'gate', typeof contract>
 
 /**
- * `plain operation` belongs to a resource that no database object joins. `local job` calls no service by itself, whereas
- * `promoted job` has become a transaction before the code runs.
+ * `plain operation` belongs to a resource that no database object joins. `local job` calls no service by itself,
+ * whereas `promoted job` has become a transaction before the code runs.
  */
 export const placeNames = [
   'callback',
