@@ -36,6 +36,8 @@ export interface WorkItem {
   readonly isOfPool?: boolean
   /** For a client: whether the transaction must wait for it. */
   readonly isInUse?: () => boolean
+  /** For a client: whether it has an inner transaction. */
+  readonly hasTransaction?: () => boolean
   /** For a redirect: why the transaction aborts if it is left. */
   readonly failure?: string | undefined
   /** For a statement: whether it has failed, and no code that could report the error has seen it. */
@@ -96,8 +98,20 @@ export class OpenWork {
     return this.hasReturned && this.#stage !== 'ended' && this.#items.values().some(mayWait)
   }
 
+  /**
+   * Whether work that was left running keeps the transaction from committing for as long as it takes. A client without
+   * an inner transaction does not, so its code may wait for a request that is held until the outcome (rule H12).
+   */
+  get isBlocking(): boolean {
+    return this.isContinuing && this.#items.values().some((item) => item.hasTransaction?.() ?? mayWait(item))
+  }
+
   get firstRunning(): WorkItem | undefined {
     return this.#items.values().find((item) => item.isInUse?.() ?? item.kind !== 'redirect')
+  }
+
+  get #isFollowing(): boolean {
+    return this.#stage === 'returning' || this.#stage === 'following'
   }
 
   /** Whether the transaction cannot commit any more. */
@@ -140,8 +154,9 @@ export class OpenWork {
    */
   trackClient(hasTransaction: () => boolean): () => void {
     const isFollowed = this.hasReturned
-    const isInUse = (): boolean => hasTransaction() || (isFollowed && this.#stage !== 'finishing')
-    const item: WorkItem = { what: isFollowed ? 'a query' : 'an inner transaction', kind: 'client', isInUse }
+    const isInUse = (): boolean => hasTransaction() || (isFollowed && this.#isFollowing)
+    const what = isFollowed ? 'a query' : 'an inner transaction'
+    const item: WorkItem = { what, kind: 'client', isInUse, hasTransaction }
     this.add(item)
     return () => this.delete(item)
   }

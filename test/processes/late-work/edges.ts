@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { request } from 'node:http'
 import { setImmediate } from 'node:timers/promises'
-import { currentUnit, maxHeldWork } from '@verdict/context'
+import { currentCalls, currentUnit, maxHeldWork } from '@verdict/context'
 import { systemClock } from '@verdict/runtime'
 import { rehearse } from '@verdict/testing'
 import { outside } from 'verdict'
@@ -111,6 +111,47 @@ export function testEdges(system: System): void {
         expect([outcome, ...results.map(({ error }) => error)]).toEqual(['committed', undefined, undefined])
         expect((await system.countEffects())(id)).toBe(results.reduce((sum, { count }) => sum + count, 0))
       }
+    })
+  })
+
+  describe.for(['callback', 'route', 'operation'] as const)('a subscriber of a %s that holds a client', (place) => {
+    /** Places an order whose subscriber reads, checks out a client, and keeps it until `work` has ended. */
+    async function order(work: (expire: () => void) => Promise<unknown>): Promise<string> {
+      const limits: FollowLimit[] = []
+      using _ = controlFollowing((limit) => limits.push(limit))
+      let subscriber: Promise<unknown> | undefined
+      async function subscribe(): Promise<void> {
+        await poolIn(place).query('select 1')
+        while (limits.length === 0) await poolIn(place).query('select 1')
+        const client = await poolIn(place).checkOut()
+        await work(() => limits[0]?.expire()).finally(() => client.release())
+      }
+      const code = (): void => {
+        subscriber = subscribe().then(ignore, String)
+      }
+      const outcome = await system.run(place, { code }).then(() => 'committed', String)
+      expect(await subscriber).toBeUndefined()
+      return outcome
+    }
+
+    test('is not waited for beyond the limit', async () => {
+      const outcome = await order(async (expire) => {
+        expire()
+        await currentUnit()?.ended()
+      })
+      expect(outcome).toBe('committed')
+    })
+
+    test('can wait for a request to an undeclared origin', async () => {
+      const id = system.nextId()
+      let activity: string | undefined
+      const outcome = await order((expire) => {
+        activity = currentCalls()?.activity // the request of idle code would be refused before the limit
+        expire()
+        return post(`${origins.outsider}/${id}`)
+      })
+      expect(activity).not.toMatch(/idle|busy/)
+      expect([outcome, (await system.countEffects())(id)]).toEqual(['committed', 1])
     })
   })
 

@@ -1,5 +1,6 @@
 // A middleware that calls next() in a transaction callback without waiting for the route, beside correct
 // middleware that looks similar.
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { createServer } from 'node:http'
@@ -230,6 +231,24 @@ export function testMiddleware(system: System): void {
       expect([status < 300, errors, await countOf(id)]).toEqual([true, '', 1])
     })
   })
+
+  test.for(Object.entries({ 4: express4, 5: express5 }))(
+    'with Express %s, a later middleware can call next() from a connection that a transaction has opened',
+    async ([, express]) => {
+      await using end = new AsyncDisposableStack()
+      const id = system.nextId()
+      let inConnection: ReturnType<typeof AsyncLocalStorage.snapshot>
+      const connect = (): void => {
+        inConnection = AsyncLocalStorage.snapshot()
+      }
+      const app = express()
+      app.use((_request, _response, next) => void join(() => read().then(connect)).then(() => next(), next))
+      app.use((_request, _response, next) => inConnection(next))
+      app.post('/', (_, response, next) => void insert(pool, id).then(() => response.sendStatus(201), next))
+      await post(await listen(end, createServer(app)))
+      expect(await countOf(id)).toBe(1)
+    },
+  )
 
   async function countOf(id: number): Promise<number> {
     return (await system.countEffects())(id)
