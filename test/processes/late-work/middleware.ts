@@ -243,7 +243,7 @@ export function testMiddleware(system: System): void {
       }
       const app = express()
       app.use((_request, _response, next) => void join(() => read().then(connect)).then(() => next(), next))
-      app.use((_request, _response, next) => inConnection(next))
+      app.use((_request, _response, next) => inConnection(() => next()))
       app.post('/', (_, response, next) => void insert(pool, id).then(() => response.sendStatus(201), next))
       await post(await listen(end, createServer(app)))
       expect(await countOf(id)).toBe(1)
