@@ -122,9 +122,11 @@ export class AttemptBranch implements BranchHandle {
       this.callbacks.moveInto(owner.callbacks)
       owner.deferred.push(...this.deferred)
     }
+    // The client does not know that the branch has failed by itself, as after a wait for an earlier commit.
+    const reason = this.failure
     const outcome = await promotion.end(owner !== undefined)
     this.unit.end(outcome.kind)
-    return outcome
+    return outcome.kind === 'aborted' && reason !== undefined ? { reason, ...outcome } : outcome
   }
 }
 
