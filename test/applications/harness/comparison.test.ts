@@ -70,6 +70,14 @@ test('an accepted difference hides only itself, and must occur', () => {
   expect(compare({}, {}, { acceptedDifferences })).toContain('has not occurred')
 })
 
+test('a difference that follows an abort is accepted, and must occur, only in the run with aborts', () => {
+  const accepting = { acceptedDifferences: [{ step: 'pay', difference: /^response/, followsAbort: true, reason: '' }] }
+  expect(compare({}, {}, accepting)).toBe('')
+  expect(compare({}, returns('stale'), accepting)).toContain('response:')
+  expect(compare({}, { ...returns('stale'), aborted: cleanAbort }, accepting)).toBe('')
+  expect(compare({}, { aborted: cleanAbort }, accepting)).toContain('has not occurred')
+})
+
 test('an accepted refusal must have its error, and leave nothing', () => {
   const accepting = { acceptedDifferences: [{ step: 'pay', difference: refusedIndependentCommit, reason: 'A test.' }] }
   const errors = ['BranchMisuseError: Code wrote or locked rows through the pool, or in a second transaction']

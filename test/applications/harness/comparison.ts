@@ -40,6 +40,8 @@ export interface AcceptedDifference {
   readonly step: string
   /** Matches each line that describes a difference of the step. */
   readonly difference: RegExp
+  /** Whether it is a consequence of a forced abort, and so is accepted only in that run. */
+  readonly followsAbort?: boolean
   readonly reason: string
 }
 
@@ -93,14 +95,16 @@ export function findDifferences(
     const lines = actual?.name === expected.name ? compareStep(expected, actual, rules) : ['the step has not run']
     return { name: expected.name, lines, errors: [...(actual?.aborted?.errors ?? []), ...(actual?.errors ?? [])] }
   })
+  const hasAborts = other.some(({ aborted }) => aborted !== undefined)
+  const accepted = rules.acceptedDifferences.filter(({ followsAbort }) => hasAborts || !followsAbort)
   const accepts = ({ step, difference }: AcceptedDifference, name: string, line: string): boolean =>
     step === name && difference.test(line)
   const unexpected = found.flatMap(({ name, lines, errors }) => {
-    const rest = lines.filter((line) => !rules.acceptedDifferences.some((one) => accepts(one, name, line)))
+    const rest = lines.filter((line) => !accepted.some((one) => accepts(one, name, line)))
     const causes = errors.filter((error) => !rest.some((line) => line.includes(error)))
     return rest.length === 0 ? [] : [name, ...rest, ...new Set(causes)].join('\n  ')
   })
-  const outdated = rules.acceptedDifferences
+  const outdated = accepted
     .filter((one) => !found.some(({ name, lines }) => lines.some((line) => accepts(one, name, line))))
     .map(({ step, difference }) => `${step}\n  the accepted difference ${difference} has not occurred`)
   return [...unexpected, ...outdated]

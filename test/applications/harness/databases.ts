@@ -1,6 +1,7 @@
 // Observes and copies the database of an application, through connections that Verdict does not know.
 
 import { execFileSync } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { join } from 'node:path'
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise'
 import pg from 'pg'
@@ -64,12 +65,16 @@ async function observePostgres(url: string): Promise<Observer> {
   await client.connect()
   const column = async (text: string): Promise<string[]> =>
     (await client.query<string[]>({ text, rowMode: 'array' })).rows.flat()
-  const selects = await column(
-    `select format('select %L as table, to_jsonb(x) as values from %I x', tablename, tablename)
-     from pg_tables where schemaname = 'public'`,
-  )
   return {
-    rows: async () => (await client.query<Row>({ name: 'rows', text: selects.join(' union all ') })).rows,
+    async rows() {
+      // A step may create and drop tables.
+      const selects = await column(
+        `select format('select %L as table, to_jsonb(x) as values from %I x', tablename, tablename)
+         from pg_tables where schemaname = 'public' order by tablename`,
+      )
+      const text = selects.join(' union all ')
+      return (await client.query<Row>({ name: hash('sha1', text), text })).rows
+    },
     async isBusy() {
       const sessions = await column(
         `select pid from pg_stat_activity
@@ -110,6 +115,10 @@ async function startMysqlServer(): Promise<DatabaseServer> {
         statements.push(definition?.['Create Table'])
         for (const row of rows)
           statements.push(connection.format('insert into ?? values (?)', [table, Object.values(row)]))
+      }
+      for (const view of await mysqlTables(connection, 'VIEW')) {
+        const [definition] = await select(connection, 'show create view ??', [view])
+        statements.push(definition?.['Create View'])
       }
       return statements.join(';\n')
     },
@@ -167,7 +176,7 @@ async function select(connection: Connection, text: string, values: unknown[] = 
 }
 
 /** MySQL has no schemas, so Verdict's tables are beside those of the application. */
-async function mysqlTables(connection: Connection): Promise<string[]> {
-  const rows = await select(connection, 'show tables')
-  return rows.flatMap((row) => Object.values(row) as string[]).filter((table) => !table.startsWith('verdict_'))
+async function mysqlTables(connection: Connection, type: 'BASE TABLE' | 'VIEW' = 'BASE TABLE'): Promise<string[]> {
+  const rows = await select(connection, 'show full tables where table_type = ?', [type])
+  return rows.map((row) => Object.values(row)[0] as string).filter((table) => !table.startsWith('verdict_'))
 }

@@ -40,13 +40,13 @@ export function cacheKey(inputs: unknown): string {
  */
 export async function createProject(
   name: string,
-  { packages, files }: Application<unknown>,
+  { packages, unpacked, files }: Application<unknown>,
   tarball: string,
 ): Promise<DisposableTempDir> {
   const { stdout } = await run('tar', ['-xzOf', tarball, 'package/package.json'])
   const { dependencies, optionalDependencies } = JSON.parse(stdout) as Dependencies
   const all = { dependencies: { ...dependencies, ...commonPackages, ...packages }, optionalDependencies }
-  const installation = await install(name, all)
+  const installation = await install(name, all, unpacked)
   const project = mkdtempDisposableSync(join(installation, 'project-'))
   const manifest = readFileSync(join(installation, 'package.json'), 'utf8')
   for (const [path, text] of Object.entries({ 'package.json': manifest, ...files })) {
@@ -59,19 +59,27 @@ export async function createProject(
   return project
 }
 
-async function install(name: string, dependencies: Dependencies): Promise<string> {
-  const folder = join(cache, `${name}-${cacheKey(dependencies)}`)
+async function install(name: string, dependencies: Dependencies, unpacked: string | undefined): Promise<string> {
+  const folder = join(cache, `${name}-${cacheKey({ ...dependencies, unpacked })}`)
   if (existsSync(folder)) return folder
   mkdirSync(cache, { recursive: true })
   using draft = mkdtempDisposableSync(join(cache, 'draft-'))
   writeFileSync(join(draft.path, 'package.json'), JSON.stringify({ name: 'site', version: '1.0.0', ...dependencies }))
   // Install scripts would run with the network. The peer dependencies are those of user interfaces.
   const options = ['--ignore-scripts', '--legacy-peer-deps', '--no-audit', '--no-fund', '--loglevel=error']
-  await run('npm', ['install', ...options], { cwd: draft.path })
+  const folders = unpacked === undefined ? [] : [await unpack(unpacked, draft.path)]
+  await run('npm', ['install', ...options, ...folders], { cwd: draft.path })
   try {
     renameSync(draft.path, folder)
   } catch (error) {
     if (!existsSync(folder)) throw error // otherwise another process was quicker
   }
   return folder
+}
+
+/** Downloads a package, and returns the path of its files within the folder. */
+async function unpack(specifier: string, cwd: string): Promise<string> {
+  const { stdout } = await run('npm', ['pack', '--silent', specifier], { cwd })
+  await run('tar', ['-xzf', stdout.trim()], { cwd })
+  return './package'
 }

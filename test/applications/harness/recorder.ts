@@ -5,12 +5,14 @@ import type { Observer } from './databases.ts'
 import { countEntries } from './ledger.ts'
 import type { Task } from './plan.ts'
 import type { StepOptions, Steps, Work } from './scenario.ts'
-import type { Ending, Transactions } from './transactions.ts'
+import { type Ending, forcedAbortMessage, type Transactions } from './transactions.ts'
 
 /** A step has ended when the database is idle and unchanged at two looks that are this far apart. */
 const quietMs = 120
 /** How long the work that a step names in `until` may take. If it is lost, the comparison reports its rows. */
 const backgroundMs = 20_000
+/** A query that runs in the transaction of another request shows only if the two requests end differently. */
+const mixedEndings: readonly Ending[] = ['abort', 'commit', 'outside']
 
 /** Runs the steps of a scenario in the way of one run, and records what each has returned and written. */
 export class Recorder implements Steps {
@@ -47,10 +49,14 @@ export class Recorder implements Steps {
 
     let aborted: Attempt | undefined
     if (writes && run === 'aborted') {
-      aborted = (await this.#attempt(works, 'abort', options)).attempt
+      aborted = (await this.#attempt(() => this.#run(works, ['abort']), options)).attempt
       if (aborted.rows.length === 0) await restoreSequences?.()
     }
-    const { attempt, ends } = await this.#attempt(works, ending, options)
+    const isMixed = run === 'aborted' && works.length > 1
+    const { attempt, ends } = await this.#attempt(
+      () => (isMixed ? this.#runMixed(works) : this.#run(works, [ending])),
+      options,
+    )
     const { fails, randomKeys } = options
     this.results.push({ name, writes, ...attempt, aborted, fails: fails?.source, randomKeys: randomKeys?.source })
 
@@ -58,21 +64,32 @@ export class Recorder implements Steps {
     const failed = works.filter((_, index) => ends[index]?.status === 'rejected')
     if (ending === 'none' || failed.length === 0) return firstValue(ends)
     if (attempt.rows.length === 0) await restoreSequences?.()
-    return firstValue((await this.#attempt(failed, 'none', options)).ends)
+    return firstValue((await this.#attempt(() => this.#run(failed, ['none']), options)).ends)
+  }
+
+  #run<T>(works: readonly Work<T>[], endings: readonly Ending[]): Promise<PromiseSettledResult<T>[]> {
+    this.#transactions.endWith(endings)
+    return Promise.allSettled(works.map((work) => (this.#wrapsSteps ? this.#transactions.transact(work) : work())))
+  }
+
+  /** Runs the works at the same time with different endings, and then repeats those that were forced to abort. */
+  async #runMixed<T>(works: readonly Work<T>[]): Promise<PromiseSettledResult<T>[]> {
+    const ends = await this.#run(works, mixedEndings)
+    const aborted = works.filter((_, index) => wasForcedToAbort(ends[index]))
+    await this.#settledRows()
+    const repeated = await this.#run(aborted, ['commit'])
+    return ends.map((end) => (wasForcedToAbort(end) ? (repeated.shift() ?? end) : end))
   }
 
   async #attempt<T>(
-    works: readonly Work<T>[],
-    ending: Ending,
+    runWorks: Work<readonly PromiseSettledResult<T>[]>,
     options: StepOptions,
   ): Promise<{ readonly attempt: Attempt; readonly ends: readonly PromiseSettledResult<T>[] }> {
     const { ledger, run } = this.#task
     const transactions = this.#transactions
     const entriesBefore = await countEntries(ledger, run)
-    transactions.beginAttempt(ending)
-    const ends = await Promise.allSettled(
-      works.map((work) => (this.#wrapsSteps ? transactions.transact(work) : work())),
-    )
+    transactions.beginAttempt()
+    const ends = await runWorks()
     const responses = ends.map(toResponse)
     if (options.until !== undefined && ends.every(({ status }) => status === 'fulfilled'))
       await comesTrue(options.until, backgroundMs)
@@ -102,6 +119,11 @@ function toResponse(end: PromiseSettledResult<unknown>): Attempt['responses'][nu
   if (end.status === 'fulfilled') return { value: JSON.parse(JSON.stringify(end.value ?? null)) }
   console.log(end.reason)
   return { error: String((end.reason as Partial<Error>).message) }
+}
+
+/** The error may have passed through the application's API, which keeps only its message. */
+function wasForcedToAbort(end: PromiseSettledResult<unknown> | undefined): boolean {
+  return end?.status === 'rejected' && (end.reason as Partial<Error>).message === forcedAbortMessage
 }
 
 function firstValue<T>([end]: readonly PromiseSettledResult<T>[]): T {

@@ -1,6 +1,7 @@
 // What the folder of an application provides, and what the harness gives it.
 
 import type { Server } from 'node:http'
+import type { PostgresOptions } from 'verdict/postgres'
 import type { ComparisonRules } from './comparison.ts'
 
 export type Work<T> = () => Promise<T>
@@ -25,11 +26,15 @@ export interface Started<Api> {
 export interface Application<Api> {
   /** Its packages with their exact versions. */
   readonly packages: Readonly<Record<string, string>>
+  /** A package that npm can install only from a folder, as `name@version`. It is unpacked into `../package`. */
+  readonly unpacked?: string
   readonly environment: Readonly<Record<string, string>>
   /** The contents of files that its project needs, by their paths. */
   readonly files?: Readonly<Record<string, string>>
   /** Whether it calls `transact` for each writing request. Otherwise the harness wraps each writing step. */
   readonly wrapsRequests?: boolean
+  /** The options with which its pool is passed to `postgres`. */
+  readonly postgresOptions?: Pick<PostgresOptions, 'statementSavepoints'>
   /** Creates its tables and first rows. The result is cached until `application.ts` changes. */
   migrate(surroundings: Surroundings): Promise<void>
   start(surroundings: Surroundings): Promise<Started<Api>>
@@ -50,7 +55,7 @@ export interface Steps {
   readonly write: <T>(name: string, work: Work<T>, options?: StepOptions) => Promise<T>
   /** Runs work that only reads, without a transaction. */
   readonly read: <T>(name: string, work: Work<T>, options?: StepOptions) => Promise<T>
-  /** Runs several writes at the same time, each in its own transaction. */
+  /** Runs several writes at the same time, each in its own transaction. The harness also mixes their outcomes. */
   readonly writeTogether: (name: string, works: readonly Work<unknown>[], options?: StepOptions) => Promise<void>
 }
 

@@ -2,12 +2,15 @@
 
 import { writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
+import type { Pool } from 'pg'
 import type * as Verdict from 'verdict'
+import type * as VerdictPostgres from 'verdict/postgres'
 import { observe } from './databases.ts'
 import { installed } from './installed.ts'
 import { addEntry } from './ledger.ts'
 import { type CalledApplication, loadScenario, resultsFile, type Task } from './plan.ts'
 import { Recorder } from './recorder.ts'
+import type { Started } from './scenario.ts'
 import { Transactions } from './transactions.ts'
 
 /** Leaves room for a busy machine, on which the three runs share the processors. */
@@ -26,8 +29,15 @@ async function startService(options: Verdict.ServiceOptions): Promise<Verdict.Ru
   return run === 'plain' ? undefined : installed<typeof Verdict>('verdict').startService({ ...options, signals: [] })
 }
 
+async function startApplication(): Promise<Started<unknown>> {
+  const started = await application.start(surroundings)
+  if (run === 'plain' || application.postgresOptions === undefined) return started
+  const { postgres } = installed<typeof VerdictPostgres>('verdict/postgres')
+  return { ...started, database: postgres(started.database as Pool, application.postgresOptions) }
+}
+
 async function serve(): Promise<void> {
-  const { database, http, api } = await application.start(surroundings)
+  const { database, http, api } = await startApplication()
   if (http === undefined) throw new Error('An application without an HTTP server cannot be the called service.')
   await startService({ name: calledName, database, http, routes: ['* /*'], callers: [run], settings })
   const served: CalledApplication = { url: `http://127.0.0.1:${(http.address() as AddressInfo).port}`, api }
@@ -40,7 +50,7 @@ async function startCaller(): Promise<unknown> {
     transactions.service = await startService({ name: run, calls: { ledger: ledger.url, [calledName]: called.url } })
     return called.api
   }
-  const { database, api } = await application.start(surroundings)
+  const { database, api } = await startApplication()
   transactions.service = await startService({ name: run, database, calls: { ledger: ledger.url }, settings })
   return api
 }

@@ -71,4 +71,10 @@ export async function testApplication(folder: string, variant: Variant): Promise
     expect(stepsOf('aborted').filter(({ writes, aborted }) => writes && aborted === undefined)).toEqual([])
     expectNone(findDifferences(stepsOf('plain'), stepsOf('aborted'), scenario))
   })
+
+  test('writes overlap, and some of them abort while others commit', () => {
+    const overlapping = stepsOf('aborted').filter(({ responses }) => responses.length > 1)
+    expect(overlapping).not.toEqual([])
+    expect(overlapping.filter(({ forcedAborts }) => forcedAborts === 0).map(({ name }) => name)).toEqual([])
+  })
 }

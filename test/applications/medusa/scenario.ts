@@ -261,6 +261,12 @@ const scenario: Scenario<Container> = {
       Promise.all(['a', 'b', 'c'].map((value) => run('createProductTags', { product_tags: [{ value }] }))),
     )
     await writeTogether('create three carts at the same time', [createCart, createCart, createCart])
+    await writeTogether('run four different workflows at the same time', [
+      () => run('updateProducts', { products: [{ id: catalog.mug.id, metadata: { colour: 'red' } }] }),
+      () => run('createCustomerGroups', { customersData: [{ name: 'Family' }] }),
+      () => run('createSalesChannels', { salesChannelsData: [{ name: 'Phone' }] }),
+      () => run('createStockLocations', { locations: [{ name: 'Depot' }] }),
+    ])
   },
 }
 

@@ -156,6 +156,16 @@ async function workInParallel(steps: Steps, payload: Payload, { anna, blue }: Co
   )
   const rename = () => update('tags', blue, { name: 'navy' })
   await writeTogether('three editors update one tag at the same time', [rename, rename, rename])
+  await writeTogether(
+    'create with hooks and update a global at the same time',
+    [
+      () => create('orders', { title: 'pot' }),
+      () => create('visits', { title: 'about' }),
+      () => create('exports', { title: 'stock' }),
+      () => payload.updateGlobal({ slug: 'site', data: { name: 'Journal' }, depth: 0 }),
+    ],
+    inAnyOrder,
+  )
   await steps.read(
     'list the posts by title',
     () => payload.find({ collection: 'posts', sort: '-title', depth: 0, limit: 50 }),

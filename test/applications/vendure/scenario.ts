@@ -271,6 +271,30 @@ async function shopInBothChannels(steps: Steps, act: Act, { smallMug, largeMug }
   )
 }
 
+/** These steps come last, because an abort beside a commit leaves a gap in the ids. */
+async function overlap({ writeTogether }: Steps, admin: Actor, britishAdmin: Actor, { mug }: Catalog): Promise<void> {
+  const inAnyOrder = { randomKeys: /^(?:id|baseId|facetId|facetValueId|customerGroupId)$/ }
+  const createFacet = (actor: Actor, code: string) => () =>
+    actor.mutation(`createFacet(input: { code: "${code}", isPrivate: false, ${named(code)}
+      values: [{ code: "${code}-1", ${named('One')} }] }) { code values { code } }`)
+  await writeTogether(
+    'create four facets at the same time',
+    ['a', 'b', 'c', 'd'].map((code) => createFacet(admin, code)),
+    inAnyOrder,
+  )
+  // Only one of these changes a product, because Vendure adds one job for the products that change within 50 ms.
+  await writeTogether(
+    'change four different things at the same time',
+    [
+      () => admin.mutation(`updateProduct(input: { id: ${mug.id}, enabled: false }) { enabled }`),
+      createFacet(britishAdmin, 'age'),
+      () => admin.mutation('createCustomerGroup(input: { name: "Family" }) { name }'),
+      () => admin.mutation('createTag(input: { value: "sale" }) { value }'),
+    ],
+    inAnyOrder,
+  )
+}
+
 const scenario: Scenario<string> = {
   application: vendure,
   // Subscribers add their jobs in parallel, each with a copy of the cached session.
@@ -304,6 +328,7 @@ const scenario: Scenario<string> = {
       'list the orders',
       'orders(options: { sort: { createdAt: DESC } }) { items { id state totalWithTax unsortedLines: lines { id } } }',
     )
+    await overlap(steps, admin, britishAdmin, catalog)
   },
 }
 

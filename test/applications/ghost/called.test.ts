@@ -1,0 +1,3 @@
+import { testApplication } from '../harness/test-application.ts'
+
+await testApplication(import.meta.dirname, { database: 'mysql', role: 'called' })
