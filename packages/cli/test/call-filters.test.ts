@@ -15,7 +15,9 @@ import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { requestCalls } from '../../testing/test/operator.ts'
 import type { CallList } from '../src/commands/call-list.ts'
+import { runAction } from '../src/console/actions.ts'
 import { viewCalls } from '../src/console/calls-page.ts'
+import type { RunCommand } from '../src/console/run-command.ts'
 import type { SubjectOptions } from '../src/console/subject.ts'
 import { runProgram } from '../src/program.ts'
 
@@ -72,6 +74,14 @@ async function failed(count: number, given: Partial<NewCall> = {}, group?: strin
   return keys
 }
 
+const stopNote = { code: 'operator-aborted', message: 'bob (cli): DO NOT SEND', retryable: false }
+
+async function stopped(count: number, group?: string): Promise<readonly CallKey[]> {
+  const keys = await stored(count, {}, group)
+  await store.bulk?.stop(keys, stopNote)
+  return keys
+}
+
 async function run(...args: readonly string[]) {
   const out: string[] = []
   const err: string[] = []
@@ -86,6 +96,18 @@ async function run(...args: readonly string[]) {
 
 async function list(...args: readonly string[]): Promise<CallList> {
   return JSON.parse((await run('list', 'mailer', '--json', ...args)).out) as CallList
+}
+
+const runForPage: RunCommand = (_, ...args) => run(...args)
+
+const view = (query: Record<string, string>) =>
+  viewCalls('mailer', { run: runForPage, group: 'main', query: new URLSearchParams(query) } as SubjectOptions)
+
+/** Opens a page of the console, and returns a function that sends its first form. */
+async function openForm(query: Record<string, string>) {
+  const [offer = expect.fail('the page has no form')] = (await view(query)).offers ?? []
+  const form = new URLSearchParams({ order: offer.name, ...offer.fields })
+  return () => runAction(runForPage, { kind: 'calls', name: 'mailer' }, new URLSearchParams(query), form, 'main')
 }
 
 const keysIn = ({ calls }: CallList): readonly string[] => calls.map(({ key }) => key)
@@ -128,16 +150,11 @@ test('an operator finds a call by a part of its label, in the command line and i
   expect(out).not.toContain('trace:')
   expect(await run('list', 'mailer', '--about', ' ')).toMatchObject({ code: 2 })
 
-  const view = (query: Record<string, string>) =>
-    viewCalls('mailer', {
-      run: (_, ...args) => run(...args),
-      group: 'main',
-      query: new URLSearchParams(query),
-    } as SubjectOptions)
   const found = await view({ about: '4711' })
   expect(found.body.text).toMatch(/Showing 1 of 1 call.*Payout &#60;4711&#62;/s)
-  expect(found.offers).toEqual([]) // the command would retry the other failed calls too
   expect((await view({ key })).body.text).toContain('Payout &#60;4711&#62;')
+  await (await openForm({ about: '4711' }))()
+  expect(keysIn(await list('--state=waiting'))).toEqual([key])
 })
 
 test.each([['stop', ...signed], ['discard', ...signed], ['retry']])(
@@ -212,6 +229,107 @@ test('a retry by a filter needs --yes, and takes over the calls of another group
   expect(await list()).toMatchObject({ waiting: 2, failed: 2, foreign: 1 })
   expect(await run('retry', 'mailer', '--foreign', '--operation', 'send', '--yes')).toMatchObject({ code: 0 })
   expect(await list()).toMatchObject({ waiting: 3, failed: 1, foreign: 0 })
+})
+
+const bulkRetries = [['--failed'], ['--all'], ['--state=failed', '--yes'], ['--operation=send', '--yes']]
+
+test.for(bulkRetries)('retry %s leaves a stopped call, also if the store would run it', async (options) => {
+  const [keys] = await Promise.all([stopped(1), failed(2)])
+  const retry = store.retry.bind(store)
+  vi.spyOn(store, 'retry').mockImplementation((calls, group) => retry(calls, group))
+  expect(await run('retry', 'mailer', ...options)).toEqual({
+    code: 0,
+    out: 'mailer: 2 to be retried\n',
+    err: expect.stringContaining('1 call that an operator has stopped stays stopped'),
+  })
+  expect(keysIn(await list('--failed'))).toEqual(keys)
+})
+
+test('retry --foreign leaves a stopped call of another group', async () => {
+  const [keys] = await Promise.all([stopped(1, 'gone'), failed(1, {}, 'gone')])
+  expect(await run('retry', 'mailer', '--foreign')).toMatchObject({ code: 0 })
+  expect(keysIn(await list('--foreign'))).toEqual(keys)
+})
+
+test('stopped calls are retried together only with --state stopped --yes', async () => {
+  await stopped(maxCallsPerPage + 1)
+  expect(await run('retry', 'mailer', '--failed')).toMatchObject({
+    code: 3,
+    err: expect.stringContaining('call retry mailer --state stopped'),
+  })
+  const keys = await failed(1)
+  expect(await run('retry', 'mailer', '--state=stopped')).toMatchObject({
+    code: 5,
+    out: expect.stringMatching(/201 matching.*DO NOT SEND/s),
+  })
+  expect(await list()).toMatchObject({ waiting: 0 })
+  expect(await run('retry', 'mailer', '--state=stopped', '--yes')).toMatchObject({ out: 'mailer: 201 to be retried\n' })
+  expect(keysIn(await list('--failed'))).toEqual(keys)
+})
+
+test('a discard of the failed calls includes the stopped ones', async () => {
+  await Promise.all([stopped(1), failed(1)])
+  expect(await run('discard', 'mailer', '--failed', ...signed, '--yes')).toMatchObject({ out: 'mailer: 2 discarded\n' })
+})
+
+/** Lets another operator stop a call between the next retry's read and its change. */
+function stopBeforeNextRetry(keys: readonly CallKey[]): void {
+  const retry = store.retry.bind(store)
+  vi.spyOn(store, 'retry').mockImplementationOnce(async (...given) => {
+    await retry(keys, given[1])
+    await store.bulk?.stop(keys, stopNote)
+    return await retry(...given)
+  })
+}
+
+test('a call that is stopped while a bulk retry is on its way stays stopped', async () => {
+  const [keys] = await Promise.all([stored(1, {}), failed(1)])
+  stopBeforeNextRetry(keys)
+  const { out } = await run('retry', 'mailer', '--all', '--json')
+  expect(JSON.parse(out)).toMatchObject({ retried: 1, skipped: 1 })
+  expect(keysIn(await list('--failed'))).toEqual(keys)
+})
+
+test('a call that is stopped while the command of a form is on its way stays stopped', async () => {
+  const keys = await failed(1)
+  const send = await openForm({})
+  stopBeforeNextRetry(keys)
+  await send()
+  expect(keysIn(await list('--failed'))).toEqual(keys)
+})
+
+test.for([{ retry: 'failed' }, { retry: 'all' }, { search: { filter: {}, limit: 10, retry: true } }])(
+  'an instance leaves a stopped call if an older command line requests %j',
+  async (request) => {
+    const [keys] = await Promise.all([stopped(1), failed(1)])
+    await requestCalls(verdict, 'mailer', request)
+    expect(keysIn(await list('--failed'))).toEqual(keys)
+  },
+)
+
+test('a form retries only the failed calls that its page showed, and that have not changed since', async () => {
+  const [[discarded, kept, ...restopped], later] = [await failed(3), await stored(1, {})]
+  const left = [...(await stopped(1)), ...(await failed(1, {}, 'gone'))]
+  const send = await openForm({})
+  await run('discard', 'mailer', discarded ?? '', ...signed, '--yes')
+  await run('retry', 'mailer', ...restopped)
+  await store.bulk?.stop([...restopped, ...later], stopNote)
+  const unseen = await failed(1)
+  expect(await send()).toMatchObject({ code: 0, err: 'Left out: 2 calls that had changed since you opened the form.' })
+  expect(keysIn(await list('--state=waiting'))).toEqual([kept])
+  expect(keysIn(await list('--failed'))).toEqual([...restopped, ...later, ...left, ...unseen].toSorted())
+})
+
+test('a store without filters retries its failed calls, but no stopped one', async () => {
+  const retry = store.retry.bind(store)
+  vi.spyOn(store, 'retry').mockImplementation((calls, group) => retry(calls, group))
+  isOldStore = true
+  await failed(60)
+  expect(await run('retry', 'mailer', '--failed')).toMatchObject({ err: expect.stringContaining('Repeat the command') })
+  expect(await run('retry', 'mailer', '--failed')).toEqual({ code: 0, out: 'mailer: 10 to be retried\n', err: '' })
+  await Promise.all([stopped(1), failed(1)])
+  expect(await run('retry', 'mailer', '--failed')).toMatchObject({ out: 'mailer: 1 to be retried\n' })
+  expect(await list()).toMatchObject({ waiting: 61, failed: 1 })
 })
 
 test.for([{}, { retry: 'failed' }, { search: { filter: {}, limit: 10, retry: true } }])(

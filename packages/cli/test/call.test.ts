@@ -100,7 +100,7 @@ test('an operator lists a failed call and retries it', async () => {
   await vi.waitFor(() => expect(resource.value('placed 7')).toBe('published'))
   expect(await run('call', 'retry', 'orders', '--failed')).toMatchObject({
     code: 3,
-    err: expect.stringContaining('no waiting or failed call'),
+    err: expect.stringContaining('no failed call'),
   })
 })
 

@@ -19,6 +19,7 @@ export {
 export {
   discardRow,
   foundCall,
+  isStoppedRow,
   matchingCalls,
   pageOfCalls,
   reportCalls,

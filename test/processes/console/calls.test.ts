@@ -7,16 +7,19 @@ import { pipeline } from 'node:stream'
 import { lmdb } from '@verdict/lmdb'
 import { mysql } from '@verdict/mysql'
 import { defineParticipant, type Resource, refuse } from '@verdict/participant'
+import { postgres } from '@verdict/postgres'
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { systemClock, systemRandom } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { expect, test } from 'vitest'
+import { startDatabase } from '../../../infra/servers/fixture.ts'
 import { mariaDbPrograms, mysqlPrograms } from '../../../infra/servers/mysql.ts'
 import { startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
 import { GroupClient } from '../../../packages/admin/src/requests/group-client.ts'
 import { startConsole } from '../../../packages/cli/src/console/start-console.ts'
 import { runProgram } from '../../../packages/cli/src/program.ts'
 import { formsOf, logIn } from '../../../packages/cli/test/console-login.ts'
+import { requestCalls } from '../../../packages/testing/test/operator.ts'
 
 // The pages of deferred calls, as an operator uses them through a forwarded port.
 
@@ -33,11 +36,18 @@ test('an operator handles the deferred calls of a MySQL service', async ({ skip 
   await handleCalls(end, mysql({ uri: url, allowRepeatableRead: true }))
 })
 
+test('an operator handles the deferred calls of a PostgreSQL service', async () => {
+  await using end = new AsyncDisposableStack()
+  const { url } = await startDatabase(end, { kind: 'PostgreSQL' })
+  await handleCalls(end, postgres({ connectionString: url }))
+})
+
 async function handleCalls<Session extends object>(
   end: AsyncDisposableStack,
   resource: Resource<Session>,
 ): Promise<void> {
   const ran: string[] = []
+  const mailServer = { isUp: false, sent: 0 }
   const operations = {
     charge(card: string): void {
       ran.push(card)
@@ -45,9 +55,14 @@ async function handleCalls<Session extends object>(
     },
     apologize: (card: string): void => void ran.push(`sorry ${card}`),
     remind(): void {},
+    notify(): void {
+      if (!mailServer.isUp) throw refuse('closed')
+      mailServer.sent += 1
+    },
   }
   const cards = defineParticipant({ name: 'cards', resource, operations, callers: ['test'] })
-  const { client, world } = end.use(await startInProcess({ participants: { cards } }))
+  const verdict = end.use(await startInProcess({ participants: { cards } }))
+  const { client, world } = verdict
   const { receipt } = await client.transaction((tx) => {
     for (let n = 0; n < 55; n += 1) tx.after('cards', { delayMs: 3_600_000 }).remind()
     tx.after('cards').charge('visa')
@@ -66,18 +81,21 @@ async function handleCalls<Session extends object>(
   expect(new Set([...(await keysOn('calls?name=cards')), ...(await keysOn(next))]).size).toBe(57)
 
   const ofAll = 'calls?name=cards'
-  const retryAll = formsOf(await read(ofAll))['try-failed']
+  const ofCharges = `${ofAll}&operation=charge`
+  const retryAll = formsOf(await read(ofCharges))['try-failed']
   const other = `${ofAll}&key=${receipt.id}.1`
   const signed = { by: 'alice', because: 'checked' }
   const discardOther = formsOf(await post(other, { ...formsOf(await read(other))['stop'], ...signed }))['discard']
-  expect(await post(ofAll, retryAll)).toContain('Not done. The number of failed or stopped calls has changed')
+  expect(await post(ofCharges, retryAll)).toContain('Done. cards: 1 to be retried')
+  await expect.poll(() => ran).toEqual(['visa', 'visa'])
+  await expect.poll(() => keysOn('calls?name=cards&state=failed')).toEqual([`${receipt.id}.1`, failed])
   expect(await post(other, { ...discardOther, ...signed })).toContain('Discarded after')
 
   const ofFailed = `calls?name=cards&key=${failed}`
   const forms = formsOf(await read(ofFailed))
   expect(Object.keys(forms)).toEqual(['try', 'discard'])
   expect(await post(ofFailed, forms['try'])).toContain('Done.')
-  await expect.poll(() => ran).toEqual(['visa', 'visa'])
+  await expect.poll(() => ran).toEqual(['visa', 'visa', 'visa'])
   await expect.poll(() => read(ofFailed)).toContain('Failed after')
   await post(ofFailed, forms['try'])
   expect(await post(ofFailed, { ...formsOf(await read(ofFailed))['discard'], ...signed })).toContain('Discarded after')
@@ -88,12 +106,31 @@ async function handleCalls<Session extends object>(
   const stopped = formsOf(await post(ofDelayed, { ...waiting['stop'], ...signed }))
   expect(await read('calls?name=cards&state=failed')).toContain('Stopped<small>alice (cli): checked')
   expect(await post(ofDelayed, { ...stopped['undo'], ...signed })).toMatch(/Done\..*no longer stored/s)
-  await expect.poll(() => ran).toEqual(['visa', 'visa', 'sorry amex'])
+  await expect.poll(() => ran).toEqual(['visa', 'visa', 'visa', 'sorry amex'])
   await post(`${ofAll}&key=${receipt.id}.2`, {
     ...formsOf(await read(`${ofAll}&key=${receipt.id}.2`))['stop'],
     ...signed,
   })
-  expect(await post(ofAll, formsOf(await read(ofAll))['try-failed'])).toContain('Done. cards: 1 to be retried')
+  const ofEnded = `${ofAll}&state=failed`
+  expect(formsOf(await read(ofEnded))).toEqual({})
+
+  // More calls fail than a page has. Its form retries those that it shows, and the next page those that remain.
+  await client.transaction((tx) => {
+    for (let n = 0; n < 60; n += 1) tx.after('cards').notify()
+  })
+  const ofNotices = `${ofEnded}&operation=notify`
+  await expect.poll(() => read(ofNotices)).toContain('Showing 50 of 60 calls.')
+  mailServer.isUp = true
+  expect(await post(ofNotices, formsOf(await read(ofNotices))['try-failed'])).toContain('cards: 50 to be retried')
+  await expect.poll(() => mailServer.sent).toBe(50)
+  expect(await read(ofNotices)).toContain('Showing 10 of 10 calls.')
+  // The store itself leaves the stopped call.
+  expect(await requestCalls(verdict, 'cards', { retry: 'failed' })).toMatchObject({ retried: 10 })
+  await expect.poll(() => mailServer.sent).toBe(60)
+  expect(await keysOn(ofEnded)).toEqual([`${receipt.id}.2`])
+  const service = await read('service?name=cards')
+  expect(service).toMatch(/Instances<\/dt><dd>1 reporting.*Database<\/dt><dd>OK.*<h2>Outbox/s)
+  expect(await read('store')).toMatch(/>cards<\/a>.*data-title="Database"[^>]*>(?!Unknown)\w/s)
 }
 
 /** Starts a service with one call that fails until the test repairs the mail server, and a console for it. */

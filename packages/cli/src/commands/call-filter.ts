@@ -21,10 +21,10 @@ export interface FilterOptions {
 /** Adds the options that select deferred calls. `states` are those that the command can act on. */
 export function withFilterOptions(
   command: Command,
-  states: readonly State[],
+  states: readonly (State | 'stopped')[],
   foreign = 'only calls that were deferred under another group',
 ): Command {
-  const state = (text: string): State => {
+  const state = (text: string): string => {
     const found = states.find((candidate) => candidate === typedName(text))
     if (found !== undefined) return found
     throw new InvalidArgumentError(`Expected one of: ${states.join(', ')}.`)

@@ -105,7 +105,8 @@ function adviceOn(
     advice.push(
       `These are ${calls.length} of ${waiting + failed} calls. To see the others, add --all, or filter with --state, --operation and --about.`,
     )
-  if (failed > 0) advice.push(`To retry the failed calls: ${program()} call retry ${participant} --failed`)
+  if (failed > calls.filter((call) => stateOf(call) === 'stopped').length)
+    advice.push(`To retry the failed calls, but no stopped ones: ${program()} call retry ${participant} --failed`)
   if (foreign > 0)
     advice.push(
       'Calls that were deferred under another group wait until the service hears from that group. If the group no longer exists, ' +

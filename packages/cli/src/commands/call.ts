@@ -1,21 +1,14 @@
 import { CommandError, typedName } from '@verdict/admin'
-import {
-  type CallEnd,
-  type CallKey,
-  type CallReport,
-  type CallsRequest,
-  decodePayload,
-  participantName,
-  type ShownCall,
-} from '@verdict/protocol'
+import { type CallEnd, type CallKey, decodePayload, participantName, type ShownCall } from '@verdict/protocol'
 import { transactionOfCall } from '@verdict/protocol/internal'
 import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'
 import { typedCallKey } from '../requests/typed-ids.ts'
-import { changeMatching } from './call-batches.ts'
+import { endMatching } from './call-batches.ts'
 import { aboutOption, type FilterOptions, failedOption, filterOf, withFilterOptions } from './call-filter.ts'
 import { type CallReasons, type ListOptions, listCalls, reasonsOf, stateOf } from './call-list.ts'
+import { type RetryOptions, retryCalls } from './call-retry.ts'
 import {
   type DecisionOptions,
   type GroupOptions,
@@ -49,11 +42,6 @@ interface EndOptions extends DecisionOptions, GroupOptions, FilterOptions {
   readonly receiverIsGone?: true
 }
 
-interface RetryOptions extends GroupOptions, FilterOptions {
-  readonly all?: true
-  readonly yes?: true
-}
-
 /** Defines `verdict call list`, `show`, `retry`, `stop`, `undo` and `discard`. */
 export function defineCallCommand(calls: Command, context: CommandContext): void {
   withFilterOptions(withGroupOptions(calls.command('list <participant>')), [
@@ -75,14 +63,15 @@ export function defineCallCommand(calls: Command, context: CommandContext): void
     .action((participant: string, options: ListOptions) => listCalls(context, participant, options))
   withFilterOptions(
     withGroupOptions(calls.command('retry <participant> [keys...]')),
-    ['waiting', 'started', 'failed'],
+    ['waiting', 'started', 'failed', 'stopped'],
     'take over calls that were deferred under another group',
   )
     .description(
       'retry deferred calls now, and count their attempts anew; a call that is scheduled for later keeps its time',
     )
-    .addOption(new Option('--all', 'retry all waiting and failed calls').conflicts('state'))
-    .addOption(new Option('--failed', 'retry all failed calls').conflicts('state'))
+    .addOption(new Option('--all', 'retry all waiting and failed calls, but no stopped ones').conflicts('state'))
+    .addOption(new Option('--failed', 'retry all failed calls, but no stopped ones').conflicts('state'))
+    .addOption(new Option('--skip-stopped').hideHelp())
     .option(
       '--yes',
       'confirm a retry by --state, --operation or --older-than; without it, the command only counts the calls',
@@ -91,7 +80,9 @@ export function defineCallCommand(calls: Command, context: CommandContext): void
       'after',
       '\nExamples:\n  verdict call retry orders --failed\n  verdict call retry mailer --state failed --operation send --yes',
     )
-    .action((participant: string, keys: string[], options: RetryOptions) => retry(context, participant, keys, options))
+    .action((participant: string, keys: string[], options: RetryOptions) =>
+      retryCalls(context, participant, keys, options),
+    )
   withGroupOptions(calls.command('show <participant> <key>'))
     .description("show a call's attempts, its last error and its compensation")
     .action((participant: string, key: string, options: GroupOptions) => show(context, participant, key, options))
@@ -131,40 +122,12 @@ export function defineCallCommand(calls: Command, context: CommandContext): void
     )
 }
 
-async function retry(
-  context: CommandContext,
-  participant: string,
-  keys: readonly string[],
-  { all, failed, foreign, ...options }: RetryOptions,
-): Promise<void> {
-  const selectors = [
-    ...(all ? ['all' as const] : []),
-    ...(failed ? ['failed' as const] : []),
-    ...(foreign ? ['foreign' as const] : []),
-  ]
-  const filter = filterOf(options)
-  if (filter !== undefined && keys.length === 0 && selectors.length <= 1) {
-    const selected = { ...filter, ...(failed && { state: 'failed' as const }), isForeign: foreign === true }
-    await changeMatching(context, participant, selected, { how: 'retried' }, options)
-    return
-  }
-  if (filter !== undefined || selectors.length + Math.min(keys.length, 1) !== 1)
-    throw new CommandError(
-      'usage',
-      'Specify which calls to retry: pass either their keys or one of --all, --failed and --foreign. Instead of keys, you can filter with --state, --operation and --older-than.',
-    )
-  const [which = keys.map(typedCallKey)] = selectors
-  const { retried = 0 } = await request(context, participant, { retry: which }, options)
-  if (retried === 0)
-    throw new CommandError(
-      'notFound',
-      `${participant} has no waiting or failed call that matches.${keys.length === 0 ? '' : ' The call may be running right now, or may have completed or been discarded. Check it with `verdict call show`.'}`,
-    )
-  print(context, options.json, { participant, retried }, () => `${participant}: ${retried} to be retried\n`)
-}
-
 async function show(context: CommandContext, participant: string, key: string, options: GroupOptions): Promise<void> {
-  const { shown } = await request(context, participant, { show: typedCallKey(key) }, options)
+  const request = { show: typedCallKey(key) }
+  const target = callTarget(participant, options)
+  const { shown } = await context.withGroupClient(options, (client) =>
+    withCallReader(client, target, (reader) => reader.report(request)),
+  )
   printCall(context, participant, shown, options)
 }
 
@@ -184,7 +147,7 @@ async function endSelected(
       'Specify the calls: pass either one key, or a filter with --state, --operation, --older-than or --foreign.',
     )
   const { by, because } = options
-  await changeMatching(
+  await endMatching(
     context,
     participant,
     { state: how === 'stopped' ? 'waiting' : 'failed', ...filter },
@@ -305,14 +268,4 @@ async function sendOrder(
     sendEndCall(client, group, { participant, key, ...(end && { end }) }),
   )
   return { shown: shown && (decodePayload(shown, 'A deferred call') as ShownCall), ended }
-}
-
-function request(
-  context: CommandContext,
-  participant: string,
-  input: CallsRequest,
-  options: GroupOptions,
-): Promise<CallReport> {
-  const target = callTarget(participant, options)
-  return context.withGroupClient(options, (client) => withCallReader(client, target, (reader) => reader.report(input)))
 }

@@ -385,10 +385,6 @@ export function failedCalls(observed: Observation): readonly Finding[] {
       stopped === failed
         ? `${were} stopped by an operator`
         : `${have} failed permanently${hasOnlyFailed ? '' : ` or ${were} stopped`}`
-    const advice =
-      stopped === failed
-        ? 'Check whether the call took effect in the external system. Then discard it, undo it, or retry:'
-        : 'Fix the cause, and check whether the call took effect in the external system. Then retry:'
     const only = isOne && first ? { key: first.key } : ({ state: 'failed' } as const)
     const about = { kind: 'calls', name: participant, only } as const
     return {
@@ -405,20 +401,23 @@ export function failedCalls(observed: Observation): readonly Finding[] {
         'An attempt may have taken effect in an external system, for example by charging a card.',
       blocked: `The work of ${isOne ? 'this call' : 'these calls'} is not done.`,
       recovery: `None. ${isOne ? 'The call is' : 'The calls are'} not retried automatically.`,
-      ...(first === undefined
+      ...(first === undefined || first.operatorNote
         ? {
-            action: "Read the errors and the operators' notes before you retry:",
+            action:
+              stopped === failed
+                ? "Read the operator's note, and check whether the call took effect in the external system. Then discard it, undo it, or retry it by its key:"
+                : "Read the errors and the operators' notes before you retry:",
             command: {
               text: `verdict call list ${participant}`,
-              effect: 'Changes nothing. Lists the calls with their errors.',
+              effect: "Changes nothing. Lists the calls with their errors and the operators' notes.",
               about,
             },
           }
         : {
-            action: advice,
+            action: 'Fix the cause, and check whether the call took effect in the external system. Then retry:',
             command: {
               text: `verdict call retry ${participant} ${isOne ? first.key : '--failed'}`,
-              effect: 'Retries now with the same key, which external systems can use to detect a duplicate.',
+              effect: `Retries now with the same key, which external systems can use to detect a duplicate.${isOne ? '' : ' Stopped calls stay stopped.'}`,
               about,
             },
           }),

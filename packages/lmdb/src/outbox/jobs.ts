@@ -33,6 +33,7 @@ import {
 import {
   discardRow,
   foundCall,
+  isStoppedRow,
   matchingCalls,
   pageOfCalls,
   reportCalls,
@@ -157,8 +158,10 @@ export class DeferredCalls {
     return reportCalls(this.#index, group, (key) => this.#find(key)?.reason)
   }
 
-  async retry(calls: RetriedCalls, group: GroupId): Promise<number> {
-    const selected = selectCalls(this.#free(), calls, group)
+  async retry(calls: RetriedCalls, group: GroupId, skipsStopped = false): Promise<number> {
+    const selected = selectCalls(this.#free(), calls, group).filter(
+      ([key]) => !(skipsStopped && isStoppedRow(this.#find(key))),
+    )
     await Promise.all(selected.map(([key, call]) => this.#change(key, tryAgain(call, group, this.#wallMs()))))
     return selected.length
   }

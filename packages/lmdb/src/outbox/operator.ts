@@ -13,6 +13,7 @@ import {
   type RetriedCalls,
 } from '@verdict/protocol'
 import {
+  isStopped,
   labelContains,
   labelField,
   reasonFields,
@@ -74,6 +75,10 @@ export function selectCalls<Status extends CallStatus>(
     if (selection === 'all') return group === ownGroup
     return selection === 'failed' ? state === 'failed' && group === ownGroup : group !== ownGroup
   })
+}
+
+export function isStoppedRow(row: CallRow | undefined): boolean {
+  return row !== undefined && isStopped({ state: row.state, ...reasonFields(row.reason) })
 }
 
 export function tryAgain({ tries, atMs = 0 }: CallStatus, group: GroupId, nowMs: number): Partial<CallRow> {

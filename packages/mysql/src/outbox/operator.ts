@@ -122,9 +122,18 @@ function retriedBy(calls: RetriedCalls, group: GroupId): SqlPart {
   return { text: calls === 'failed' ? `state = 'failed' and group_id = ?` : 'group_id = ?', values: [group] }
 }
 
-export const retryCalls: StoreRequest<Connection, 'retry'> = async (connection, participant, calls, group) => {
+/** The condition for the row of a call that an operator has stopped. */
+const stopped = `state = 'failed' and json_unquote(json_extract(reason, '$.code')) <=> '${reasonCodes.operatorAborted}'`
+
+export const retryCalls: StoreRequest<Connection, 'retry'> = async (
+  connection,
+  participant,
+  calls,
+  group,
+  skipsStopped,
+) => {
   const { text, values } = retriedBy(calls, group)
-  const condition = { text: `state <> 'discarded' and ${text}`, values }
+  const condition = { text: `state <> 'discarded' and ${text}${skipsStopped ? ` and not (${stopped})` : ''}`, values }
   return await changeCalls(connection, participant, condition, (rows) => ({
     text: `update ${rows.text} set state = 'waiting', forgiven = tries, begun = false, group_id = ?, due = greatest(${now}, coalesce(at, ${now}))`,
     values: [...rows.values, group],

@@ -25,15 +25,16 @@ import type { OutboxContext } from './host.ts'
 
 type Context = Pick<OutboxContext, 'participant' | 'facts' | 'operations' | 'settings' | 'checkOperation' | 'relay'>
 
-/** Answers an operator's request to list, show or retry jobs. */
+/** Answers an operator's request to list, show or retry jobs. A stopped job is retried only by its key (rule R34). */
 export async function answerCallsRequest(
   context: Context,
   group: GroupId,
   { retry, show, search }: CallsRequest,
+  skipsStopped = false,
 ): Promise<CallReport | { readonly page: CallPage }> {
   if (search !== undefined) return { page: await readPage(context, group, search) }
   const store = jobStore(context)
-  const retried = retry && (await store.retry(retry, group))
+  const retried = retry && (await store.retry(retry, group, skipsStopped || typeof retry === 'string'))
   const found = show && (await store.find(show))
   const shown = found && describeJob(context.participant, found)
   const report = await store.list(group)
@@ -68,7 +69,7 @@ async function readPage(context: Context, group: GroupId, search: CallSearch): P
     calls,
     ...(next !== undefined && { next }),
     ...(matching !== undefined && { matching }),
-    ...(retry && { retried: keys.length === 0 ? 0 : await jobStore(context).retry(keys, group) }),
+    ...(retry && { retried: keys.length === 0 ? 0 : await jobStore(context).retry(keys, group, true) }),
   }
 }
 
