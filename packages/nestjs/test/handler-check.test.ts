@@ -159,6 +159,7 @@ test.each<[object, string]>([
   [{ idempotency: true }, 'idempotency'],
   [{ idempotency: { scope: String, required: 'false' } }, 'true or false'],
   [{ retry: true }, 'retry'],
+  [{ about: 'order' }, 'about must be a function'],
   [{ isolationLevel: 'high' }, 'isolationLevel'],
   [{ only: [] }, 'must list'],
   [{ only: 'pay' }, 'must list'],

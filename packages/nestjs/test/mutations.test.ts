@@ -20,11 +20,12 @@ import {
   Scalar,
 } from '@nestjs/graphql'
 import { inTransaction } from '@verdict/client'
+import { Decimal } from 'decimal.js'
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { UseTransaction } from '../src/index.ts'
 import { idempotency, type Sending, Shop } from './shop.ts'
 
-/** Like a Decimal, it is stored as its JSON. */
+/** It is stored as its JSON. */
 class Money {
   readonly #cents: number
 
@@ -48,11 +49,19 @@ class MoneyScalar {
   parseLiteral = Number
 }
 
+@Scalar('Exact', () => Decimal)
+class DecimalScalar {
+  serialize = (value: Decimal): string => value.toFixed(2)
+  parseValue = Number
+  parseLiteral = Number
+}
+
 @ObjectType()
 class Receipt {
   readonly #secret = 'private'
   @Field(() => Int) id = 1
   @Field(() => Money, { nullable: true }) total: Money | undefined
+  @Field(() => Decimal, { nullable: true }) exact: Decimal | undefined
   @Field(() => [Receipt], { nullable: true }) parts: readonly object[] | undefined
 
   @Field(() => String, { nullable: true })
@@ -148,13 +157,21 @@ class PaymentsResolver {
   text(@Parent() receipt: Receipt): string {
     return receipt.describe()
   }
+
+  @ResolveField(() => String)
+  rounded(@Parent() { price }: { price: Decimal }): string {
+    return price.toFixed(2)
+  }
 }
 // The compiler would emit these types.
 Reflect.defineMetadata('design:paramtypes', [Number], PaymentsResolver.prototype, 'pay')
 
 beforeAll(() => {
   const options = { driver: ApolloDriver, autoSchemaFile: true, includeStacktraceInErrorResponses: false }
-  return shop.start({ imports: [GraphQLModule.forRoot(options)], providers: [PaymentsResolver, MoneyScalar] })
+  return shop.start({
+    imports: [GraphQLModule.forRoot(options)],
+    providers: [PaymentsResolver, MoneyScalar, DecimalScalar],
+  })
 })
 beforeEach(() => void shop.paid())
 afterAll(() => shop.stop())
@@ -209,6 +226,20 @@ test('a mutation may return entities that refer to each other', async () => {
   })
 })
 
+test('a field resolver of a repeat gets decimals, also inside the result of a getter', async () => {
+  class Bill {
+    readonly price = new Decimal('19.905')
+
+    get lazy(): object {
+      return { price: this.price.times(2) }
+    }
+  }
+  result = new Bill()
+  await expectTwice('mutation { receipt { rounded lazy { rounded } } }', {
+    receipt: { rounded: '19.91', lazy: { rounded: '39.81' } },
+  })
+})
+
 test('a repeat may select other fields', async () => {
   result = new Receipt()
   await ask('mutation { receipt { id } }', { key: 'selection' })
@@ -254,6 +285,12 @@ test('a repeat has a class that a CommonJS module exports', async () => {
 
 test.each<[string, unknown, string, string]>([
   ['a scalar that needs its class', { total: new Money(5) }, 'receipt { total }', 'value.total is an object that'],
+  [
+    'a scalar that needs the class of a decimal, which a process may lack',
+    { exact: new Decimal(5) },
+    'receipt { exact }',
+    'value.exact is an object that',
+  ],
   ['a type that needs an unlisted class', new Unlisted(), 'byClass { __typename }', 'only by its class'],
   ['a returned error', Object.assign(new Error('No.'), { id: 1 }), 'receipt { id }', 'Throw it instead'],
 ])('nothing commits if a repeat would differ because of %s', async (_, value, field, message) => {

@@ -69,7 +69,11 @@ export class Shop {
     return this.#app
   }
 
-  async start(metadata: ModuleMetadata, platform: 'Express' | 'Fastify' = 'Express'): Promise<void> {
+  async start(
+    metadata: ModuleMetadata,
+    platform: 'Express' | 'Fastify' = 'Express',
+    middleware?: object,
+  ): Promise<void> {
     this.#stack.use(vi.spyOn(Logger.prototype, 'error').mockImplementation((error) => this.errors.push(String(error))))
     this.#stack.use(await startInProcess({ participants: { wallet: this.#wallet } }))
     const verdict = VerdictModule.forRoot({
@@ -83,6 +87,7 @@ export class Shop {
     const adapter = platform === 'Express' ? new ExpressAdapter() : new FastifyAdapter()
     const app = await NestFactory.create(App, adapter, { logger: false, abortOnError: false })
     this.#app = this.#stack.adopt(app, () => app.close())
+    if (middleware !== undefined) app.use(middleware)
     await app.useGlobalGuards(authentication).listen(0, '127.0.0.1')
   }
 

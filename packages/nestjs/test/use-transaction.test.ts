@@ -107,6 +107,12 @@ class Payments {
     return shop.pay()
   }
 
+  @Post('labelled')
+  @UseTransaction({ idempotency, about: ({ body, user }) => (body?.['isOfUser'] ? user.id : body?.['label']) })
+  labelled() {
+    return shop.pay()
+  }
+
   @Post('plain')
   plain() {
     return [inTransaction()]
@@ -233,6 +239,20 @@ describe.each(['Express', 'Fastify'] as const)('on %s', (platform) => {
     afterPayment.mockReturnValue(new Page([1]))
     const replies = await shop.sendTwice('/payments')
     expect(replies.map(({ body }) => body)).toEqual([{ data: [1] }, { data: [1] }])
+  })
+
+  test.each<[string, object, string | undefined]>([
+    ['a text', { label: 'order 4711' }, 'order 4711'],
+    ['what a guard has set', { isOfUser: true }, 'anna'],
+    ['a number', { label: 4711 }, '4711'],
+    ['a long text', { label: `${'x'.repeat(63)}📪!` }, `${'x'.repeat(63)}\uFFFD`],
+    ['an empty text', { label: '' }, undefined],
+    ['nothing', {}, undefined],
+    ['an object', { label: { toString: 1 } }, undefined],
+  ])('a payment commits if about returns %s', async (_, body, about) => {
+    using join = vi.spyOn(shop.app.get<Verdict>(getVerdictToken()), 'join')
+    const { status } = await shop.send('/labelled', { key: newKey(), body })
+    expect([status, shop.paid(), join.mock.calls[0]?.[1]?.about]).toEqual([201, 10, about])
   })
 
   test('a request without a body can have a key', async () => {
