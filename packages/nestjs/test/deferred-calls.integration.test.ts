@@ -1,14 +1,14 @@
 import 'reflect-metadata'
 import { HttpModule, HttpService } from '@nestjs/axios'
 import { Controller, HttpException, Inject, Injectable, Module, Param, Post, type Type } from '@nestjs/common'
-import { NestFactory } from '@nestjs/core'
+import { ModuleRef, NestFactory } from '@nestjs/core'
 import type { Contract, Verdict } from '@verdict/client'
 import '@verdict/http'
 import { type CallContext, currentSession, type DeferredCallContext, refuse } from '@verdict/participant'
 import { type InProcess, memoryResource, startInProcess } from '@verdict/testing'
 import { firstValueFrom } from 'rxjs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { getVerdictToken, VerdictModule } from '../src/index.ts'
+import { getVerdictToken, InjectVerdict, VerdictModule } from '../src/index.ts'
 
 type Services = {
   ledger: Contract<{ book(name: string): number }>
@@ -127,4 +127,44 @@ test('a provider turns an error of HttpService into a refusal, and the compensat
   await runCalls()
   const values = ['declined', 'declined-no-funds'].flatMap((name) => [market.value(name), ledger.value(name)])
   expect(values).toEqual([undefined, undefined, 1, 1])
+})
+
+@Injectable()
+class Refunds {
+  readonly undone: number[] = []
+  @InjectVerdict() readonly verdict!: Verdict<{ refunds: Contract<Record<'send' | 'undo', (id: number) => void>> }>
+
+  async begin(id: number): Promise<void> {
+    const otherwise = this.verdict.call('refunds').undo(id)
+    await this.verdict.join((tx) => tx.after('refunds', { otherwise }).send(id))
+  }
+
+  send(_id: number): void {
+    throw refuse('declined')
+  }
+
+  undo(id: number): void {
+    this.undone.push(id)
+  }
+}
+
+test('a provider that the options get late can inject the client, defer a call and compensate it', async () => {
+  const ofRefunds = VerdictModule.forRootAsync({
+    inject: [ModuleRef],
+    useFactory: (modules) => ({
+      name: 'refunds',
+      database: memoryResource(),
+      operations: {
+        send: (id: number) => modules.get(Refunds, { strict: false }).send(id),
+        undo: (id: number) => modules.get(Refunds, { strict: false }).undo(id),
+      },
+      callers: [],
+    }),
+  })
+  class RefundsModule {}
+  Module({ imports: [ofRefunds], providers: [Refunds] })(RefundsModule)
+  const refunds = (await listen(RefundsModule)).get(Refunds)
+  await refunds.begin(7)
+  await runCalls()
+  expect(refunds.undone).toEqual([7])
 })

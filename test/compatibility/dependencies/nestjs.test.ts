@@ -3,7 +3,9 @@
  * packages.
  */
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { cpSync, writeFileSync } from 'node:fs'
+import { request } from 'node:http'
 import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
@@ -25,6 +27,16 @@ const versions = [
   { nest: 12, type: 'module', graphQl: '14.2', others: ['@nestjs/config@12', 'typeorm@1', ...apollo5] },
 ]
 
+/** Sends a request without a body, as a proxy that streams it does. */
+async function statusOfEmptyChunks(port: number): Promise<unknown> {
+  const headers = { 'transfer-encoding': 'chunked', 'idempotency-key': crypto.randomUUID(), 'x-user': 'proxy' }
+  const [response] = await once(
+    request(`http://localhost:${port}/totals`, { method: 'POST', headers }).end(),
+    'response',
+  )
+  return response.resume().statusCode
+}
+
 let packed: ReturnType<typeof packVerdict>
 beforeAll(() => {
   packed = packVerdict()
@@ -42,7 +54,7 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
     const ofNest = ['common', 'core', 'platform-express', 'platform-fastify', 'microservices', 'typeorm']
     const packages = [
       ...ofNest.map((name) => `@nestjs/${name}@${nest}`),
-      ...['mysql2', 'undici'],
+      ...['decimal.js', 'mysql2', 'undici'],
       ...['graphql', 'apollo'].map((name) => `@nestjs/${name}@${graphQl}`),
       ...['graphql@16', 'reflect-metadata', 'rxjs', 'pg', '@types/pg', '@types/node@26', 'typescript@5.9', ...others],
     ]
@@ -130,6 +142,7 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
       ['payments', { cents: 500 }, [402, { cents: 500, paid: false }]],
       ['graphql', mutation(10), [200, { data: { pay: { number: expect.stringMatching(/^R-\d+$/) } } }]],
       ['graphql', mutation(500), [200, { data: { pay: { reason: 'The balance is too low.' } } }]],
+      ['totals', {}, [201, { total: '19.91' }]],
     ] as const
     // Each instance runs each request once, and the other one replays it.
     for (const [first = 0, second = 0] of [ports, ports.toReversed()])
@@ -141,14 +154,21 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
       }
     const clicks = await Promise.all(ports.map((port) => send(port, 'payments', { cents: 10 }, 'double click')))
     expect(clicks).toEqual([[201, expect.anything()], clicks[0]])
+    for (const [index, port] of ports.entries()) {
+      const [, batch] = await send(port, 'graphql', [mutation(10), mutation(10)], crypto.randomUUID())
+      const results = (batch as readonly { errors?: [{ message: string }] }[]).map(({ errors }) => errors?.[0].message)
+      expect(results.filter(Boolean)).toEqual([expect.stringContaining('this mutation was not run')])
+      expect(await send(port, 'code', {}, 'unused')).toMatchObject([500, {}])
+      expect(await statusOfEmptyChunks(port)).toBe(platforms[index] === 'Express' ? 201 : 415)
+    }
 
     await wallet[Symbol.asyncDispose]()
     for (const reply of await Promise.all(ports.map((port) => send(port, 'payments', { cents: 10 }, `${port}`))))
       expect(reply).toMatchObject([503, { code: 'unavailable' }])
-    expect(await database.query('select id from payments')).toHaveLength(9)
-    await expect.poll(() => database.query('select id from mails')).toHaveLength(5)
+    expect(await database.query('select id from payments')).toHaveLength(11)
+    await expect.poll(() => database.query('select id from mails')).toHaveLength(7)
     const walletData = { url: servers.environment('stock', 0).DATABASE_URL }
-    expect(await query(walletData, 'select spent from wallets where user_id = $1', [kind])).toEqual([{ spent: 50 }])
+    expect(await query(walletData, 'select spent from wallets where user_id = $1', [kind])).toEqual([{ spent: 70 }])
   })
 
   test('each call has its own request-scoped providers', async () => {

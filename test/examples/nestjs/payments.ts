@@ -1,6 +1,14 @@
 // Serves the payment of docs/guides/nestjs.md on Express or Fastify, and the same payment as a mutation of Apollo.
+// Further routes return a decimal or code, or take no body.
 import { ApolloDriver } from '@nestjs/apollo'
-import { Module, UseGuards } from '@nestjs/common'
+import {
+  type CallHandler,
+  Controller,
+  Module,
+  Post,
+  UseGuards,
+  UseInterceptors,
+} from '@nestjs/common'
 import { ModuleRef, NestFactory } from '@nestjs/core'
 import {
   Args,
@@ -16,6 +24,8 @@ import {
 } from '@nestjs/graphql'
 import { ExpressAdapter } from '@nestjs/platform-express'
 import { FastifyAdapter } from '@nestjs/platform-fastify'
+import { Decimal } from 'decimal.js'
+import { map } from 'rxjs'
 import { inTransaction } from 'verdict'
 import { UseTransaction } from 'verdict/nestjs'
 import { PaymentsController } from './orders/payments.controller.js'
@@ -64,12 +74,42 @@ class PaymentsResolver {
   }
 }
 
+const rounding = {
+  intercept: (_: unknown, next: CallHandler) =>
+    next.handle().pipe(map(({ total }) => ({ total: total.toFixed(2) }))),
+}
+
+@Controller()
+@UseGuards(AuthGuard)
+class OtherRoutes {
+  @Post('totals')
+  @UseTransaction({
+    idempotency: { scope: (request) => request.user?.id },
+    about: (request) => `total of ${request.user.id}`,
+  })
+  @UseInterceptors(rounding)
+  total() {
+    return { total: new Decimal('19.905') }
+  }
+
+  @Post('code')
+  @UseTransaction()
+  code() {
+    return () => 'It would run after the commit.'
+  }
+}
+
 const graphQl = GraphQLModule.forRoot({
   driver: ApolloDriver,
   autoSchemaFile: true,
+  allowBatchedHttpRequests: true,
 })
 
-@Module({ imports: [PaymentsModule, graphQl], providers: [PaymentsResolver] })
+@Module({
+  imports: [PaymentsModule, graphQl],
+  controllers: [OtherRoutes],
+  providers: [PaymentsResolver],
+})
 class ShopModule {}
 
 const adapter =

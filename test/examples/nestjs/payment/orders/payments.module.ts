@@ -1,7 +1,7 @@
 import { Module } from '@nestjs/common'
 import { TypeOrmModule } from '@nestjs/typeorm'
 import { PaymentsController } from './payments.controller.js'
-import { Mail, Payment } from './shop.js'
+import { Mail, MailModule, Payment } from './shop.js'
 import { verdictModule } from './with-calls.js'
 
 const url = process.env.DATABASE_URL ?? ''
@@ -13,7 +13,7 @@ const database = TypeOrmModule.forRoot({
 })
 
 @Module({
-  imports: [database, verdictModule],
+  imports: [database, verdictModule, MailModule],
   controllers: [PaymentsController],
 })
 export class PaymentsModule {}

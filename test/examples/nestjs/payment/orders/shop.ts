@@ -1,7 +1,8 @@
 // What the payment of docs/guides/nestjs.md leaves to the reader: a guard, the entities and a mailer.
 import { type ExecutionContext, Injectable, Module } from '@nestjs/common'
 import { Column, DataSource, Entity, PrimaryGeneratedColumn } from 'typeorm'
-import type { DeferredCallContext } from 'verdict'
+import type { DeferredCallContext, Verdict } from 'verdict'
+import { InjectVerdict } from 'verdict/nestjs'
 
 export interface User {
   id: string
@@ -34,9 +35,13 @@ export class Mail {
   @Column({ name: 'call_key' }) key!: string
 }
 
+/** It injects the client, as a provider that defers its own calls does. */
 @Injectable()
 export class Mailer {
-  constructor(private readonly source: DataSource) {}
+  constructor(
+    private readonly source: DataSource,
+    @InjectVerdict() protected readonly verdict: Verdict,
+  ) {}
 
   async sendReceipt({ userId }: Payment, { key }: DeferredCallContext) {
     await this.source.manager.insert(Mail, { userId, key })
