@@ -87,7 +87,7 @@ test('a request ends without a payment if its client leaves before the end of th
 test.each([
   ['bytes', chunk(3), 415],
   ['no bytes', '', 201],
-])('a body with %s that a middleware has consumed is judged without waiting', async (_, bytes, status) => {
+])('a body with %s that a middleware has consumed is checked without waiting', async (_, bytes, status) => {
   const consume = (request: NodeJS.ReadableStream, __: unknown, next: () => void) =>
     request.once('close', next).resume()
   const { socket, statuses } = await open('Express', consume)
