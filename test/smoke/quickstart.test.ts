@@ -39,6 +39,7 @@ test('`npm run example` lists the examples if the name is unknown', async () => 
   expect(names).toEqual([
     'bank',
     'call-chain',
+    'counter',
     'express-and-nestjs',
     'locks',
     'nestjs',

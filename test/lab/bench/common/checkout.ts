@@ -14,6 +14,7 @@ const fields = {
   'one-phase': 'ofOnePhase',
   restate: 'ofRestate',
   saga: 'ofSaga',
+  servers: 'ofServers',
   verdict: 'ofVerdict',
 } as const
 

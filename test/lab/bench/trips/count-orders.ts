@@ -44,6 +44,8 @@ const cases = {
   key: { ...withVerdict, kind: 'key' },
   'after-lock': { ...withVerdict, kind: 'lock' },
   'no-wait': { ...withVerdict, kind: 'never' },
+  function: { ...withVerdict, kind: 'function' },
+  with: { ...withVerdict, kind: 'with' },
   'pg-8.20': { ...withVerdict, driver: 'pg-8-20' },
   saga: { ...withoutVerdict, system: 'saga' },
   plain: { ...withoutVerdict, system: 'plain' },

@@ -5,6 +5,7 @@ import { withPerformanceSchema } from '../../../../infra/servers/mysql.ts'
 import { startMysqlDatabase } from '../../../../infra/servers/mysql-database.ts'
 import { mysqlOrMariaDb } from '../../chaos/database.ts'
 import { shopStore } from '../http/shop-store.ts'
+import { take } from '../http/stock-statements.ts'
 
 export const databaseNames = { postgres: 'PostgreSQL', mysql: 'MySQL', mariadb: 'MariaDB' } as const
 
@@ -36,7 +37,8 @@ async function startOnPostgres(stack: AsyncDisposableStack): Promise<Database> {
     alter table items add updated_at timestamptz;
     create function stamp() returns trigger language plpgsql
       as 'begin new.updated_at = clock_timestamp(); return new; end';
-    create trigger stamp before update on items for each row execute function stamp()`)
+    create trigger stamp before update on items for each row execute function stamp();
+    create function take_item(text) returns setof text language sql as '${take} returning sku'`)
   return databaseOf(server, async (statement) => (await client.query(statement)).rows, 'extract(epoch from updated_at)')
 }
 

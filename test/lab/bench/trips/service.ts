@@ -10,8 +10,16 @@ import type { Pool as PgPool } from 'pg'
 import { orderSaga } from '../http/order-saga.ts'
 import { take, takeOnce } from '../http/stock-statements.ts'
 
-/** `key` adds an idempotency key, `never` sets `waitForCommits`, and `lock` updates a row in place of the insert. */
-export type OrderKind = 'default' | 'key' | 'lock' | 'never'
+/**
+ * `key` adds an idempotency key, `never` sets `waitForCommits`, and `lock` updates a row in place of the insert. With
+ * `function` and `with`, stock updates its row inside a SELECT.
+ */
+export type OrderKind = 'default' | 'key' | 'lock' | 'never' | 'function' | 'with'
+
+const takeInSelect: Partial<Record<OrderKind, string>> = {
+  function: 'select from take_item($1)',
+  with: `with taken as (${take} returning sku) select from taken`,
+}
 
 interface Database {
   readonly pool: PgPool | MysqlPool
@@ -78,14 +86,15 @@ async function placeOrder(sku: string, kind: OrderKind): Promise<void> {
   const statement =
     kind === 'lock' ? 'update items set free = free + 1 where sku = $1' : 'insert into orders (sku) values ($1)'
   await change(statement, [sku])
-  const { status } = await fetch(`${STOCK_URL}/items/${sku}/reservations`, { method: 'POST' })
+  const { status } = await fetch(`${STOCK_URL}/items/${sku}/reservations?kind=${kind}`, { method: 'POST' })
   if (status !== 201) throw new Error(`stock responded with status ${status}.`)
 }
 
 async function serveStock(): Promise<void> {
   app.post('/items/:sku/reservations', async (request, response) => {
     const [{ sku }, key] = [request.params, request.get('idempotency-key')]
-    const changed = await (key === undefined ? change(take, [sku]) : change(takeOnce, [sku, key]))
+    const statement = takeInSelect[request.query['kind'] as OrderKind] ?? take
+    const changed = await (key === undefined ? change(statement, [sku]) : change(takeOnce, [sku, key]))
     console.log(`updated ${sku}`) // the benchmark now queues for the row, to see when it is released
     response.sendStatus(changed === 1 ? 201 : 409)
   })

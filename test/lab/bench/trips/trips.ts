@@ -14,7 +14,8 @@ Counts the round trips, messages and flushes that the README's order waits for i
 verdict server. It needs Linux, a C compiler and nats-server, and takes about two minutes for each database.
 
 --database  the databases to count on. The default is postgres.
---cases     some of default, back-to-back, key, after-lock and no-wait, and on PostgreSQL also pg-8.20, saga and plain
+--cases     some of default, back-to-back, key, after-lock and no-wait, and on PostgreSQL also function, with,
+            pg-8.20, saga and plain
 --before    runs the services with the packages of another installed checkout, instead of this one's
 --json      prints one JSON object for each case
 
@@ -23,6 +24,8 @@ back-to-back  begins as soon as the previous order has its response, while MySQL
 after-lock    updates a row in place of the insert. The time of the lock begins at a timestamp that the database stores
               with the update, and ends when another session, which is not delayed, gets the row.
 no-wait       has waitForCommits: 'never'
+function      updates stock's row in a function that a SELECT calls
+with          updates stock's row in the WITH clause of a SELECT
 pg-8.20       uses a version of pg that cannot pipeline queries
 
 Other programs can only make an order slower, so each time is the minimum of three to ten samples.
