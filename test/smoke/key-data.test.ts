@@ -380,6 +380,20 @@ test.each<[string, object]>([
   expect(() => encodeStoredValue(new Page(item))).toThrow('Page whose toJSON could show the hidden fields')
 })
 
+test('an object is refused although an earlier one has shown its instance safely', () => {
+  const user = decorated(Exclude())
+  const safe = withToJson(new Row(user), () => ({ field: instanceToPlain(user) }))
+  expect(() => encodeStoredValue([safe])).not.toThrow()
+  expect(() => encodeStoredValue([safe, new Page(user)])).toThrow('Page whose toJSON could show the hidden fields')
+})
+
+test('an object that many rows share is searched for hidden fields once', () => {
+  const readOptions = vi.fn<() => object>(() => ({}))
+  const model = Object.defineProperty({}, 'options', { get: readOptions, enumerable: true })
+  encodeStoredValue([1, 2, 3].map((id) => withToJson(new Row(model), () => ({ id }))))
+  expect(readOptions).toHaveBeenCalledOnce()
+})
+
 test('an object whose toJSON has another shape is stored if its instances hide nothing', () => {
   const address = entity({ street: 'Main' }, { street: Transform(({ value }) => value.trim()) })
   const row = Object.assign(new Row(address), { toJSON: () => ({ address: { ...address } }) })

@@ -7,6 +7,12 @@ export function isBuiltIn(value: unknown): boolean {
   return [Array.isArray, types.isSet, types.isMap, types.isDate, types.isUint8Array].some((is) => is(value))
 }
 
+/** Whether a value is a valid date without a subclass or methods of its own, so that any copy has the same JSON. */
+export function isOrdinaryDate(value: unknown): boolean {
+  if (typeof value !== 'object' || !types.isDate(value) || Object.getPrototypeOf(value) !== Date.prototype) return false
+  return Reflect.ownKeys(value).length === 0 && !Number.isNaN(value.getTime())
+}
+
 /** Returns a shallow copy of a built-in value without its subclass. Any other value is returned as it is. */
 export function withoutSubclass(value: unknown): unknown {
   if (Array.isArray(value)) return Array.from(value)

@@ -33,11 +33,14 @@ export function chooseCopyOfInstance(instance: object, copy: object, copyJson: (
 
 /**
  * A serializer ignores `toJSON`, so that method may copy fields which the first response has hidden.
+ * @param harmless the objects in which earlier calls have found no hidden fields. The rows of an ORM share thousands.
  * @throws if an object is stored as its JSON, has an instance with hidden fields, and would give another response
  */
-export function checkCopyOfJson(value: object, copy: unknown): void {
+export function checkCopyOfJson(value: object, copy: unknown, harmless: Set<object>): void {
   if (rulesFor(value).serializers.length === 0) return
-  const hiding = partsOf(value).find(hidesFields)
+  const parts = partsOf(value, harmless)
+  const hiding = parts.find(hidesFields)
+  if (hiding === undefined) for (const part of parts) harmless.add(part)
   if (hiding === undefined || respondsAlike(value, copy)) return
   throw new Error(
     `It contains ${describeClass(value)} whose toJSON could show the hidden fields of ${describeClass(hiding)}. Return what your response shows, such as instanceToPlain(value).`,
@@ -120,11 +123,12 @@ function functionFieldsOf(part: object): readonly string[] {
     .filter((name) => !rulesFor(part).exposedIn(part).includes(name))
 }
 
-/** Returns an object and all objects that it contains, each once. */
-function partsOf(value: object): readonly object[] {
+/** Returns an object and all objects that it contains, each once. It does not enter the skipped ones. */
+function partsOf(value: object, skipped?: ReadonlySet<object>): readonly object[] {
   const parts = new Set([value])
   for (const part of parts)
-    for (const inner of contentsOf(part)) if (typeof inner === 'object' && inner !== null) parts.add(inner)
+    for (const inner of contentsOf(part))
+      if (typeof inner === 'object' && inner !== null && !skipped?.has(inner)) parts.add(inner)
   return [...parts]
 }
 
