@@ -54,7 +54,7 @@ describe('the SQL of the counter', () => {
   }
 
   const createParts = (name: string, values: readonly number[]) =>
-    database.query(`insert into counter_parts (name, value) select '${name}', unnest(array[${values}])`)
+    database.query(`insert into counter_parts (name, value) select '${name}', unnest(array[${values.join()}])`)
   const partsOf = async (name: string): Promise<number[]> =>
     (await database.query(`select value from counter_parts where name = '${name}' order by part`)).map((row) =>
       Number(row['value']),
