@@ -10,6 +10,7 @@ import { encodeMembership } from '../src/core/log/membership.ts'
 import { checksumAfter } from '../src/core/log/state-image.ts'
 import { raft } from '../src/core/raft/step.ts'
 import { DrivenCore } from './driven-core.ts'
+import { step } from './step.ts'
 
 const three = ['n1', 'n2', 'n3']
 const withLearner = { voters: three, learners: ['n4'] }
@@ -220,12 +221,12 @@ test('messages that wait for a flush that does not end are limited', () => {
   const { state } = new DrivenCore({ voters: three })
   const request = { term: 5 as Term, lastIndex: 0 as LogIndex, lastTerm: 0 as Term }
   const from = 'n2' as ReplicaId
-  raft.step(state, [{ kind: 'received', from, message: { kind: 'requestVote', ...request, isTransfer: false } }])
+  step(raft, state, [{ kind: 'received', from, message: { kind: 'requestVote', ...request, isTransfer: false } }])
   for (let round = 0; round < 5000; round++) {
-    raft.step(state, [{ kind: 'received', from, message: { kind: 'requestPreVote', ...request } }])
+    step(raft, state, [{ kind: 'received', from, message: { kind: 'requestPreVote', ...request } }])
   }
   expect(state.awaitingHardState).toHaveLength(1024)
-  const effects = raft.step(state, [{ kind: 'persisted', write: 1 }])
+  const effects = step(raft, state, [{ kind: 'persisted', write: 1 }])
   expect(effects[0]).toMatchObject({ kind: 'send', to: 'n2', message: { kind: 'voteReply', granted: true } })
 })
 

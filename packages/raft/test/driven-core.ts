@@ -7,6 +7,7 @@ import { defaultSettings, type RaftSettings } from '../src/core/leader/settings.
 import { createState, type RaftState } from '../src/core/leader/state.ts'
 import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { raft } from '../src/core/raft/step.ts'
+import { step } from './step.ts'
 
 export interface DrivenCoreOptions {
   readonly id?: string
@@ -62,7 +63,7 @@ export class DrivenCore {
     const effects: Effect[] = []
     let next = events
     for (;;) {
-      const caused = this.#consensus.step(this.state, next)
+      const caused = step(this.#consensus, this.state, next)
       effects.push(...caused)
       const write = caused.find((effect) => effect.kind === 'persist')
       if (write?.kind !== 'persist') break

@@ -9,6 +9,7 @@ import { paxos } from '../src/core/paxos/paxos.ts'
 import { pingBase } from '../src/core/paxos/promises.ts'
 import { openingAfter } from '../src/core/paxos/slots.ts'
 import { DrivenCore } from './driven-core.ts'
+import { step } from './step.ts'
 
 // The core under test is n1, and the takeover has the number 5. Its election timeout is 500 ms, and the longest
 // possible one is 1,000 ms.
@@ -358,7 +359,7 @@ describe('a late state image chunk', () => {
     let events = [stateImageOf(4, term), heartbeat(6)].map((message): Event => ({ kind: 'received', from, message }))
     let installs = 0
     while (events.length > 0) {
-      const effects = paxos.step(core.state, events)
+      const effects = step(paxos, core.state, events)
       installs += effects.filter(({ kind }) => kind === 'install').length
       events = effects.flatMap((effect) => ('write' in effect ? [{ kind: 'persisted', write: effect.write }] : []))
     }

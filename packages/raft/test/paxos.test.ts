@@ -7,6 +7,7 @@ import { paxos } from '../src/core/paxos/paxos.ts'
 import { pingBase } from '../src/core/paxos/promises.ts'
 import { openingAfter } from '../src/core/paxos/slots.ts'
 import { DrivenCore } from './driven-core.ts'
+import { step } from './step.ts'
 
 const voters = ['n1', 'n2', 'n3']
 
@@ -102,11 +103,11 @@ test('the promise of a proposer to itself counts only once it is on disk', () =>
   const { state } = new DrivenCore({ voters: ['n1'] })
   const nothing = { receivedIndex: 0 as LogIndex, matchIndex: 0 as LogIndex }
   const message: Message = { kind: 'appendReply', term: 5 as Term, ...nothing }
-  paxos.step(state, [{ kind: 'received', from: 'n9' as ReplicaId, message }])
-  paxos.step(state, [{ kind: 'tick', elapsedMs: 1_000, chance: 0 }])
-  paxos.step(state, [{ kind: 'persisted', write: 1 }])
+  step(paxos, state, [{ kind: 'received', from: 'n9' as ReplicaId, message }])
+  step(paxos, state, [{ kind: 'tick', elapsedMs: 1_000, chance: 0 }])
+  step(paxos, state, [{ kind: 'persisted', write: 1 }])
   expect([state.role.kind, state.hardState.term]).toEqual(['preparing', 6])
-  paxos.step(state, [{ kind: 'persisted', write: 2 }])
+  step(paxos, state, [{ kind: 'persisted', write: 2 }])
   expect(state.role.kind).toBe('leader')
 })
 

@@ -1,6 +1,6 @@
 import { InvariantError } from '@verdict/runtime/internal'
 import * as fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { OverlaySpace } from '../src/replica/overlay-space.ts'
 import type { LogStore } from '../src/store/store.ts'
 
@@ -48,10 +48,35 @@ test('reads return every earlier write: collected, being written, or on disk', a
         }
         expect(space.list('', 100)).toEqual(storeOf(model).list('', 100))
         expect(space.list('a/', 2, 'a/1')).toEqual(storeOf(model).list('a/', 2, 'a/1'))
+        expect(space.list('a', 1)).toEqual(storeOf(model).list('a', 1))
         for (const name of ['a', 'a/1', 'b/1']) expect(space.get(name)).toEqual(model.get(name))
       }
     }),
   )
+})
+
+test('a list reads only the changes that it needs, however many are unwritten', () => {
+  const store = storeOf(new Map())
+  const list = vi.spyOn(store, 'list')
+  const space = new OverlaySpace(store)
+  for (const prefix of ['a', 'b', 'c'])
+    for (let number = 1_000; number < 3_000; number++) space.put(`${prefix}/${number}`, Uint8Array.of(1))
+  const startsWith = vi.spyOn(String.prototype, 'startsWith')
+  const listed = space.list('b/', 2, 'b/2000')
+  const visited = startsWith.mock.calls.length
+  startsWith.mockRestore()
+  expect(listed.map(([name]) => name)).toEqual(['b/2001', 'b/2002'])
+  expect(visited).toBeLessThan(10)
+  expect(list).toHaveBeenCalledExactlyOnceWith('b/', 4, 'b/2000')
+})
+
+test('each put, each delete and each KiB of a value counts as a change, until the batch is taken', () => {
+  const space = new OverlaySpace(storeOf(new Map()))
+  space.put('large', new Uint8Array(3 * 1024))
+  space.delete('other')
+  expect(space.changeCount).toBe(5)
+  space.take()
+  expect(space.changeCount).toBe(0)
 })
 
 test('a key that is deleted before it has reached the disk is not written at all', () => {

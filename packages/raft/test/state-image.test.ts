@@ -10,6 +10,7 @@ import type { LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { checksumAfter, type SpaceValues } from '../src/core/log/state-image.ts'
 import { raft } from '../src/core/raft/step.ts'
 import { decodeMessage } from './decode-message.ts'
+import { step } from './step.ts'
 import { entryAt } from './store-samples.ts'
 
 const term = 4 as Term
@@ -41,7 +42,7 @@ function chunk(index: number, snapshotTerm: number, part: Partial<StateImageChun
 }
 
 function take(state: RaftState, message: Message): readonly Effect[] {
-  return raft.step(state, [{ kind: 'received', from: leader, message }])
+  return step(raft, state, [{ kind: 'received', from: leader, message }])
 }
 
 function kinds(effects: readonly Effect[]): readonly string[] {
@@ -54,7 +55,7 @@ function sentBy(effects: readonly Effect[]): readonly Message[] {
 
 /** Completes the write in progress. */
 function landed(state: RaftState): readonly Effect[] {
-  return raft.step(state, [{ kind: 'persisted', write: state.writes }])
+  return step(raft, state, [{ kind: 'persisted', write: state.writes }])
 }
 
 test('a state image that the log already contains is acknowledged, and removes nothing', () => {
@@ -140,7 +141,7 @@ test('a chunk that is written while a new term begins is staged', () => {
 test('chunks prevent an election, as heartbeats do', () => {
   const state = follower([])
   for (let passes = 0; passes < 5; passes++) {
-    raft.step(state, [{ kind: 'tick', elapsedMs: 400, chance: 0 }])
+    step(raft, state, [{ kind: 'tick', elapsedMs: 400, chance: 0 }])
     take(state, chunk(5, 2, { done: false }))
   }
   expect(state.role.kind).toBe('follower')
@@ -149,7 +150,7 @@ test('chunks prevent an election, as heartbeats do', () => {
 /** A leader whose store has compacted the entries that n3 needs, and n3's progress. */
 function leading(): { readonly state: RaftState; readonly dispatch: (event: Event) => readonly Effect[] } {
   const state = follower([1, 1], 2)
-  const dispatch = (event: Event): readonly Effect[] => raft.step(state, [event])
+  const dispatch = (event: Event): readonly Effect[] => step(raft, state, [event])
   dispatch({ kind: 'tick', elapsedMs: 1000, chance: 0 })
   const reply = { granted: true, term: (term + 1) as Term }
   dispatch({ kind: 'received', from: leader, message: { kind: 'preVoteReply', ...reply } })
@@ -275,7 +276,7 @@ test('a state image is released for a silent follower, and when leadership is lo
     },
   }
   for (let elapsedMs = 0; elapsedMs < defaultSettings.snapshotPatienceMs; elapsedMs += 400) {
-    const effects = raft.step(state, [{ kind: 'tick', elapsedMs: 400, chance: 0 }, heartbeatReply])
+    const effects = step(raft, state, [{ kind: 'tick', elapsedMs: 400, chance: 0 }, heartbeatReply])
     released.push(...kinds(effects).filter((kind) => kind === 'releaseStateImage'))
   }
   expect(released).toEqual(['releaseStateImage'])

@@ -21,6 +21,7 @@ import {
   describeValues,
 } from './describe.ts'
 import { StageDisk } from './stage-disk.ts'
+import { step } from './step.ts'
 
 interface Waiting {
   readonly from: ReplicaId
@@ -265,7 +266,7 @@ class Stage {
   /** Processes events. A store that cannot be trusted stops its replica. */
   #advance(id: ReplicaId, state: RaftState, events: readonly Event[]): readonly Effect[] {
     try {
-      return this.#consensus.step(state, events)
+      return step(this.#consensus, state, events)
     } catch (error) {
       if (!(error instanceof StoreError)) throw error
       this.#lines.push(`${id} stops, ${error.code}: ${error.message}`)

@@ -4,6 +4,7 @@ import type { Message } from '../../src/core/leader/message.ts'
 import { defaultSettings } from '../../src/core/leader/settings.ts'
 import { createState, type RaftState } from '../../src/core/leader/state.ts'
 import type { Entry, LogIndex, ReplicaId, Term } from '../../src/core/log/entry.ts'
+import { step as runStep } from '../step.ts'
 import { cloneState } from './clone-state.ts'
 
 /** How much happens in a world. Its size grows fast with each. */
@@ -183,7 +184,7 @@ class Steps {
     const state = cloneState(replica.state)
     const flushes: Turn[] = []
     const sent: Envelope[] = []
-    for (const effect of this.#consensus.step(state, [turn.event])) {
+    for (const effect of runStep(this.#consensus, state, [turn.event])) {
       if (effect.kind === 'persist') flushes.push(this.turnOf(state.id, { kind: 'persisted', write: effect.write }))
       if (effect.kind === 'send') sent.push(this.#envelopeOf(state.id, effect.to, effect.message))
     }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { faultNames } from './faults.ts'
-import { firstSeedWithSpares, runHistory } from './history.ts'
+import { firstSeedWithParts, firstSeedWithSpares, runHistory } from './history.ts'
 import { takeoverNames } from './slow-takeover.ts'
 
 function firstSeeds(count: number): number[] {
@@ -33,6 +33,16 @@ test.each(['raft', 'paxos'] as const)('groups on %s with spare followers keep ev
     operations += (await runHistory(firstSeedWithSpares + 2 * offset, undefined, consensus)).operations
   expect(operations).toBeGreaterThan(0)
 })
+
+test.each(['raft', 'paxos'] as const)(
+  'groups on %s that apply in small parts keep every promise',
+  async (consensus) => {
+    let operations = 0
+    for (const offset of firstSeeds(5))
+      operations += (await runHistory(firstSeedWithParts + offset, undefined, consensus)).operations
+    expect(operations).toBeGreaterThan(0)
+  },
+)
 
 describe('groups of replicas, each from one seed', () => {
   const seen = new Set<string>()

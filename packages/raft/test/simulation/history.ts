@@ -38,6 +38,9 @@ export interface History {
  */
 export const firstSeedWithSpares = 1_000_000
 
+/** From this seed on, replicas apply their backlog in small parts. */
+export const firstSeedWithParts = 2_000_000
+
 /**
  * Runs one history of a group, which its seed determines: first faults, then a time without, in which everything is
  * decided.
@@ -63,7 +66,12 @@ async function run(seed: number, consensus: ConsensusName, print?: (line: string
   const simulation = simulationOf(seed, print)
   const drawn = drawHistoryConfig(simulation.random.fork('circumstances'), consensus)
   const hasSpares = seed >= firstSeedWithSpares && seed % 2 === 0
-  const config = hasSpares ? { ...drawn, settings: { ...drawn.settings, spareBatchMs: drawn.timeoutMs / 6 } } : drawn
+  const settings = {
+    ...drawn.settings,
+    ...(hasSpares && { spareBatchMs: drawn.timeoutMs / 6 }),
+    ...(seed >= firstSeedWithParts && { applyFlushChanges: simulation.random.fork('parts').pick([1, 8, 64]) }),
+  }
+  const config = { ...drawn, settings }
   simulation.note('circumstances', JSON.stringify(config))
   const group = new Group(simulation, config, consensus)
   const clients = new Clients(group)

@@ -1,5 +1,5 @@
 import type { Consensus } from '../consensus.ts'
-import { applyCommitted } from '../leader/apply-committed.ts'
+import { becomeReady } from '../leader/apply-committed.ts'
 import { waitForCatchUps } from '../leader/catch-up.ts'
 import { completeTransfer } from '../leader/complete-transfer.ts'
 import { answerOlderTerm, dispatchEvent, dispatchMessage, wakeFor } from '../leader/dispatch.ts'
@@ -36,13 +36,23 @@ import { asFirstProposed, keepEntriesAfter, lastIndexToWrite, openIndexOf, origi
  * accepted. A term is a proposal number, often just called "number" in this folder, and each log index is one instance
  * of Paxos.
  */
-export const paxos: Consensus = { name: 'paxos', foreignKinds: new Set(['requestVote', 'missingEntries']), step }
+export const paxos: Consensus = {
+  name: 'paxos',
+  foreignKinds: new Set(['requestVote', 'missingEntries']),
+  beginStep,
+  endStep,
+}
 
-function step(state: RaftState, events: readonly Event[]): readonly Effect[] {
+function beginStep(state: RaftState, events: readonly Event[]): Effect[] {
   const effects: Effect[] = []
   for (const event of events) handleEvent(state, event, effects)
   advanceCommitIndex(state)
-  applyCommitted(state, effects)
+  return effects.map((effect) => asAppendOfRaft(state, effect))
+}
+
+function endStep(state: RaftState): readonly Effect[] {
+  const effects: Effect[] = []
+  becomeReady(state, effects)
   measureLag(state, true)
   shutDown(state, openIndexOf(state), effects)
   openRound(state, effects)
