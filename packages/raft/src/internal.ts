@@ -1,4 +1,5 @@
 export { OverlaySpace } from './replica/overlay-space.ts'
 export { latestMembership } from './store/latest-membership.ts'
-export { inspectLmdbStore } from './store/lmdb/store.ts'
+export { copyUncheckedLmdbStore } from './store/lmdb/copy.ts'
+export { inspectLmdbStore, openLmdbCopy } from './store/lmdb/store.ts'
 export { initSimulatedStore, openSimulatedStore, succeedSimulatedStore } from './store/simulated-store.ts'

@@ -1,3 +1,4 @@
+import { hash, randomBytes } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
@@ -101,6 +102,36 @@ test('a value that only a scan finds counts as damage', () => {
   }
   expect(() => checkValues(view)).toThrow('is damaged')
 })
+
+test('the fast scan of LMDB reads what a scan and lookups read', () =>
+  withStore(async (path) => {
+    const sizes = [0, 1, 5_000, 40_000, 500_000, 2]
+    await writeDirectly(path, (writer) => {
+      for (const [number, size] of sizes.entries())
+        for (const generation of [0, 7, 8]) writer.putValue(generation, `${number}`.repeat(80), randomBytes(size))
+    })
+    const engine = new LmdbEngine(path, openOwned(path), Number.POSITIVE_INFINITY)
+    const summarize = ([key, value]: readonly [string, Uint8Array | undefined]) => [key, value && hash('sha1', value)]
+    for (const generation of [0, 7]) {
+      const expected = Array.from(engine.values(generation, '', '', 99), summarize)
+      expect(expected.length).toBeGreaterThanOrEqual(sizes.length)
+      expect(Array.from(engine.lookUpAll(generation), summarize)).toEqual(expected)
+    }
+    await engine.close()
+  }))
+
+test('a store with a changed key in an inner page does not open, although a scan finds every value', () =>
+  withStore(async (path) => {
+    const store = await open(path)
+    const keys = Array.from({ length: 200 }, (_, number) => `record/${1_000 + 2 * number}`)
+    await put(store, Object.fromEntries(keys.map((key) => [key, '.'.repeat(500)])))
+    await store.close()
+    // An inner page has the first key of each leaf, and no value follows it there.
+    const file = readFileSync(join(path, 'data.mdb'), 'latin1')
+    const changed = file.replaceAll(/(?<=record\/1\d\d)[02468](?!\.)/g, (digit) => String(Number(digit) + 1))
+    writeFileSync(join(path, 'data.mdb'), changed, 'latin1')
+    await expect(open(path)).rejects.toThrow('a key of the state')
+  }))
 
 test('all kinds of empty array have the same digest', () => {
   const view = { value: () => undefined } as unknown as EngineView

@@ -8,12 +8,12 @@ import type { StoreMoves } from '@verdict/coordinator/internal'
 import {
   copyLmdbStore,
   identifyLmdbStore,
-  openLmdbStore,
   type ReplicaId,
   StoreError,
   type StoreIdentity,
   succeedLmdbStore,
 } from '@verdict/raft'
+import { inspectLmdbStore, openLmdbCopy } from '@verdict/raft/internal'
 import { describeDiskError, type Random } from '@verdict/runtime'
 import {
   checkLocation,
@@ -54,23 +54,27 @@ export interface SavedReplica {
   readonly groupFile: string
 }
 
+type CopyStore = (from: string, to: string) => Promise<unknown>
+
 /**
  * Copies the store of a running replica, as of one moment, and the group's manifest. The folder is made as a whole or
  * not at all.
  * @param sinceMs refuses a replica without a decision since then: it may lag behind its group
+ * @param copy copies the store. The default also checks the written file.
  * @throws CommandError
  */
 export async function saveGroup(
   { dataFolder, groupFile }: SavedReplica,
   to: string,
   sinceMs: number = Number.NEGATIVE_INFINITY,
+  copy: CopyStore = copyLmdbStore,
 ): Promise<SavedGroup> {
   const manifest = readManifest(groupFile)
   const target = resolve(to)
   const draft = await createStagingFolder(target, dataFolder)
   return await withStagingFolder(draft, async () => {
     const store = join(draft, storeFolder)
-    await copyStore(dataFolder, store)
+    await copyStore(dataFolder, store, copy)
     const identity = await identifyLmdbStore(store)
     const group = groupIdOf(manifest)
     if (identity?.group !== group) {
@@ -125,9 +129,9 @@ export async function createStagingFolder(target: string, dataFolder: string): P
 }
 
 /** @throws CommandError if the folder is not that of a replica */
-async function copyStore(from: string, to: string): Promise<void> {
+async function copyStore(from: string, to: string, copy: CopyStore): Promise<void> {
   try {
-    await copyLmdbStore(from, to)
+    await copy(from, to)
   } catch (cause) {
     if (!(cause instanceof StoreError && cause.code === 'uninitialised')) throw cause
     throw new CommandError(
@@ -140,7 +144,7 @@ async function copyStore(from: string, to: string): Promise<void> {
 
 /** @throws CommandError if the replica has no data of its group yet */
 async function lastDecisionIn(path: string, identity: StoreIdentity): Promise<string | null> {
-  const store = await openLmdbStore({ path, ...identity })
+  const store = await inspectLmdbStore({ path, ...identity })
   try {
     if (store.state.appliedIndex > 0) return toIsoTime(lastDecidedAtMs(store))
   } finally {
@@ -230,7 +234,7 @@ async function restoreStore(
       `${store} belongs to the group ${identity.group}, but its manifest belongs to ${group}. Use a store and a manifest of the same group.`,
     )
   }
-  const opened = await openLmdbStore({ path, ...identity })
+  const opened = await openLmdbCopy({ path, ...identity }) // it has just been checked
   const lastDecision = toIsoTime(lastDecidedAtMs(opened))
   await restoreGroup(manifest, replica, opened, wallMs, laterEntries, moves)
   return lastDecision

@@ -5,6 +5,7 @@ import { lastDecidedAtMs } from '@verdict/coordinator'
 import { type ReplayResult, replayLog } from '@verdict/coordinator/internal'
 import type { LogPosition } from '@verdict/protocol/internal'
 import { identifyLmdbStore, type LogStore, openLmdbStore } from '@verdict/raft'
+import { copyUncheckedLmdbStore, inspectLmdbStore, openLmdbCopy } from '@verdict/raft/internal'
 import { timers } from '@verdict/runtime'
 import { type SavedReplica, saveGroup, storeFolder, toIsoTime } from '../commands/backup.ts'
 
@@ -12,6 +13,9 @@ import { type SavedReplica, saveGroup, storeFolder, toIsoTime } from '../command
 // commits and settings that the dumps lack. A store cannot be taken back, and copying it takes too long to hold commits
 // meanwhile. So the group is saved before the snapshot, and a second copy supplies the log entries up to the snapshot's
 // position. This works however often settings change.
+//
+// The replica must still have those entries when it makes the second copy. A check of a large store takes long, so the
+// saved store is checked only at the end. Of the second copy only the log is read, which has its own checksums.
 
 /** How often the store is copied again while its replica is behind. */
 const maxCopies = 6
@@ -30,9 +34,15 @@ const failures: Record<Exclude<ReplayResult, 'replayed'>, string> = {
     "has recorded a change of the group's replicas during the backup. Try again when that change is complete.",
 }
 
+/** Saves the group before a snapshot. The result is not checked until `advanceSavedGroup` has completed it. */
+export async function saveEarlierGroup(replica: SavedReplica, folder: string, sinceMs?: number): Promise<void> {
+  await saveGroup(replica, folder, sinceMs, copyUncheckedLmdbStore)
+}
+
 /**
- * Brings the group that was saved in a folder to the log position of a snapshot. Returns the time of its last decision.
- * @throws CommandError
+ * Brings the group that was saved in a folder to the log position of a snapshot, and checks it. Returns the time of its
+ * last decision.
+ * @throws CommandError, or StoreError if the saved store is damaged
  */
 export async function advanceSavedGroup(
   replica: SavedReplica,
@@ -40,12 +50,11 @@ export async function advanceSavedGroup(
   position: LogPosition,
   signal: AbortSignal,
 ): Promise<string | null> {
-  await using stores = new AsyncDisposableStack()
-  const saved = await openSaved(folder, stores)
   for (let copies = 1; ; copies += 1) {
     signal.throwIfAborted()
-    const result = await replayFromNewCopy(saved, replica, `${folder}.later`, position)
-    if (result === 'replayed') return toIsoTime(lastDecidedAtMs(saved))
+    const result = await replayFromNewCopy(folder, replica, position)
+    if (result === 'replayed')
+      return await withSaved(folder, openLmdbStore, (saved) => toIsoTime(lastDecidedAtMs(saved)))
     if (result !== 'behind' || copies === maxCopies)
       throw new CommandError(
         'unsafe',
@@ -55,23 +64,30 @@ export async function advanceSavedGroup(
   }
 }
 
-async function replayFromNewCopy(
-  saved: LogStore,
-  replica: SavedReplica,
-  folder: string,
-  position: LogPosition,
-): Promise<ReplayResult> {
-  await using copy = new AsyncDisposableStack()
-  await saveGroup(replica, folder)
-  copy.defer(() => rm(folder, { recursive: true }))
-  return await replayLog(saved, await openSaved(folder, copy), position)
+async function replayFromNewCopy(folder: string, replica: SavedReplica, position: LogPosition): Promise<ReplayResult> {
+  const laterFolder = `${folder}.later`
+  await saveGroup(replica, laterFolder, undefined, copyUncheckedLmdbStore)
+  try {
+    return await withSaved(folder, openLmdbCopy, (saved) =>
+      withSaved(laterFolder, inspectLmdbStore, (later) => replayLog(saved, later, position)),
+    )
+  } finally {
+    await rm(laterFolder, { recursive: true })
+  }
 }
 
-async function openSaved(folder: string, stores: AsyncDisposableStack): Promise<LogStore> {
+async function withSaved<T>(
+  folder: string,
+  open: typeof openLmdbStore,
+  use: (store: LogStore) => T | Promise<T>,
+): Promise<T> {
   const path = join(folder, storeFolder)
   const identity = await identifyLmdbStore(path)
   if (identity === undefined) throw new Error('broken invariant: a saved group has a store')
-  const store = await openLmdbStore({ path, ...identity })
-  stores.defer(() => store.close())
-  return store
+  const store = await open({ path, ...identity })
+  try {
+    return await use(store)
+  } finally {
+    await store.close()
+  }
 }

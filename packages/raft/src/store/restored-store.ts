@@ -2,7 +2,7 @@ import { type Entry, plus, type ReplicaId, type Term } from '../core/log/entry.t
 import { encodeMembership } from '../core/log/membership.ts'
 import { EngineLogStore } from './engine-log-store.ts'
 import { decodeBlock, encodeBlock } from './log-blocks.ts'
-import { decodeIdentity, encodeIdentity, uninitialised } from './record.ts'
+import { type Digests, decodeIdentity, encodeIdentity, uninitialised } from './record.ts'
 import type { StorageEngine } from './storage-engine.ts'
 import type { StoreIdentity } from './store.ts'
 
@@ -25,16 +25,21 @@ export interface SuccessorStore extends StoreIdentity {
  * Turns a copy of a store into the store of a new replica, which is the only member of its group. It keeps everything
  * that is known to be committed: the applied entries and, if the old group had one voter, all entries on that voter's
  * disk.
+ * @param digests those of the values, if the caller has just checked them
  * @throws StoreError if the copy is not a store, or cannot be read.
  */
-export async function makeRestoredStore(engine: StorageEngine, replica: ReplicaId): Promise<SuccessorStore> {
+export async function makeRestoredStore(
+  engine: StorageEngine,
+  replica: ReplicaId,
+  digests?: Digests,
+): Promise<SuccessorStore> {
   const found = engine.record('identity')
   if (found === undefined) throw uninitialised({ group: 'any', replica, members: [] }, engine.path)
   const old = decodeIdentity(found, engine.path)
   const identity = { group: old.group, replica, members: [] }
   if (old.consensus === 'paxos') await unifyTerms(engine, old)
   await engine.commit((writer) => writer.putRecord('identity', encodeIdentity(identity)))
-  const store = new EngineLogStore(engine, identity)
+  const store = new EngineLogStore(engine, identity, undefined, digests)
   const { hardState, appliedIndex, membership } = store.state
   const term = (hardState.term + skippedTerms) as Term
   const command = encodeMembership({ voters: [replica], learners: [] })
@@ -56,7 +61,7 @@ export async function makeRestoredStore(engine: StorageEngine, replica: ReplicaI
  * damaged.
  */
 async function unifyTerms(engine: StorageEngine, old: StoreIdentity): Promise<void> {
-  const { state, base, lastIndex } = new EngineLogStore(engine, old)
+  const { state, base, lastIndex } = new EngineLogStore(engine, old, undefined, 'unchecked')
   const { term } = state.hardState
   const blocks = [...engine.blocks(plus(base.index, 1), lastIndex)]
   await engine.commit((writer) => {

@@ -5,11 +5,11 @@ import { describeDiskError } from '@verdict/runtime'
 import { open } from 'lmdb'
 import type { ReplicaId } from '../../core/log/entry.ts'
 import { StoreError } from '../../core/log/errors.ts'
-import { checkCopy } from '../digest.ts'
-import { uninitialised } from '../record.ts'
+import { checkValuesWithPauses } from '../digest.ts'
+import { type Digests, uninitialised } from '../record.ts'
 import { makeRestoredStore, type SuccessorStore } from '../restored-store.ts'
 import { useCopy } from './copy-request.ts'
-import { dataFile, holdsData, openOwned } from './database.ts'
+import { dataFile, holdsData, openOwned, withDamageNamed } from './database.ts'
 import { copyDatabase, LmdbEngine } from './engine.ts'
 import { defaultMaxMapBytes } from './store.ts'
 
@@ -19,25 +19,37 @@ import { defaultMaxMapBytes } from './store.ts'
  * @throws StoreError if the folder contains no store, the store is damaged, or the copy cannot be written.
  */
 export async function copyLmdbStore(from: string, to: string): Promise<void> {
+  const isFromReplica = await copyUncheckedLmdbStore(from, to)
+  // A running replica has checked its own copy, so any damage has happened on the way.
+  await checkWrittenCopy(to, isFromReplica ? to : from)
+}
+
+/**
+ * Like `copyLmdbStore`, but leaves the check of the written file to the caller. Returns whether a running replica has
+ * made the copy.
+ */
+export async function copyUncheckedLmdbStore(from: string, to: string): Promise<boolean> {
   let isCopied = false
   await writeCopy(from, to, async () => {
     isCopied = await useCopy(from, (copy) => copyFile(copy, join(to, dataFile)))
     if (!isCopied) await copyDirectly(from, to)
   })
-  if (!isCopied) await checkDirectCopy(from, to) // a running replica checks its copy itself
+  return isCopied
 }
 
-/** Removes a copy whose values are damaged, so that it cannot be taken for a backup. */
-async function checkDirectCopy(from: string, to: string): Promise<void> {
-  const engine = new LmdbEngine(to, openOwned(to), defaultMaxMapBytes)
+/**
+ * Checks the values of a copy, and returns their digests. A damaged copy is removed, so that it cannot be taken for a
+ * backup.
+ * @param blamed the store that an error names
+ */
+async function checkWrittenCopy(path: string, blamed: string): Promise<Digests> {
+  const engine = new LmdbEngine(path, openOwned(path), defaultMaxMapBytes)
   try {
-    await checkCopy(engine, from, engine.pause)
+    return await checkValuesWithPauses(engine, blamed, engine.pause).finally(() => engine.close())
   } catch (error) {
-    await engine.close()
-    await rm(join(to, dataFile), { force: true })
-    throw error
+    await rm(join(path, dataFile), { force: true })
+    throw withDamageNamed(blamed, error)
   }
-  await engine.close()
 }
 
 async function writeCopy(from: string, to: string, write: () => Promise<void>): Promise<void> {
@@ -96,10 +108,10 @@ export async function succeedLmdbStore({
   readonly replica: ReplicaId
 }): Promise<SuccessorStore> {
   await writeCopy(from, path, () => copyDirectly(from, path))
-  await checkDirectCopy(from, path)
+  const digests = await checkWrittenCopy(path, from)
   const engine = new LmdbEngine(path, openOwned(path), defaultMaxMapBytes)
   try {
-    return await makeRestoredStore(engine, replica)
+    return await makeRestoredStore(engine, replica, digests)
   } finally {
     await engine.close()
   }
