@@ -17,7 +17,7 @@ export function nextToApply(state: RaftState, maxEntries: number): readonly Entr
 
 /**
  * Records that the entries up to `index` are applied. If committed entries remain, the changes so far are written,
- * which makes room for more. So a replica with a backlog always has a write in progress, and does not finish a shutdown.
+ * which makes room for more. So a replica with a backlog always has a write in progress, which delays a shutdown.
  */
 export function markApplied(state: RaftState, index: LogIndex): void {
   const { log, settings } = state
