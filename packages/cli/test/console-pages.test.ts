@@ -121,7 +121,7 @@ test('a schedule of several instances is listed once, with its next time and its
   const schedules = [{ operation: 'close', text: '0 3 * * * UTC', nextAtMs: 3 * 3_600_000, problem: 'paused' }]
   const instances = (busy.instances ?? []).map((instance) => ({ ...instance, schedules }))
   expect(wordsOf(writeSchedules({ ...busy, instances })).split('Recent error')[1]).toBe(
-    ' payments close 0 3 * * * UTC 1970-01-01 03:00 paused – ',
+    ' payments close 0 3 * * * UTC 1970-01-01 03:00:00 UTC paused – ',
   )
   expect(wordsOf(writeSchedules(busy))).toContain('No running service reports a schedule')
 })

@@ -52,9 +52,10 @@ Start the Verdict servers at tls://nats.example.com with \`verdict server\`, or 
 ${warning}`,
   'a service down': `wait: The payments service does not answer. 3 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.
-The rows that they have changed in payments stay locked. Its other transactions abort while a commit is unfinished. The deferred calls of that commit wait.
+The rows that they have changed in payments stay locked, unless you have recovered the service. Its other transactions abort while a commit is unfinished. The deferred calls of that commit wait.
 The group resends the outcomes every 5 s. Once payments is back, the transactions finish within seconds.
-Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. This finding remains after that command.
+Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. This finding then remains until payments returns. If it never will, or if its database is permanently lost, record a manual repair for each transaction.
+$ verdict txn show ${id(1)}
 ${warning}`,
   'a hazard': `act: The orders service has lost its part of a committed transaction.
 The data in orders is wrong until you correct it. The other services commit, as decided.
@@ -76,10 +77,10 @@ Correct the address, or mount the missing volume. If you have already done so, t
 $ verdict store moved payments --by NAME --because TEXT`,
   '200,000 in doubt': `act: The payments service does not answer. 200,000 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.
-The rows that they have changed in payments stay locked. Its other transactions abort while a commit is unfinished. Once 250,000 are waiting, new transactions with this service are refused.
+The rows that they have changed in payments stay locked, unless you have recovered the service. Its other transactions abort while a commit is unfinished. Once 250,000 are waiting, new transactions with this service are refused.
 The group resends the outcomes every 5 s. Once payments is back, it catches up, 512 at a time.
-Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. This finding remains after that command. If the database is permanently lost, follow the runbook to resolve the transactions. To list them:
-$ verdict txn list --in-doubt
+Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. This finding then remains until payments returns. If it never will, or if its database is permanently lost, record a manual repair for each transaction.
+$ verdict txn show ${id(0)}
 ${warning}`,
   'a failed call': `act: A deferred call from orders has failed permanently: mailer.send.
 The databases are safe: its transaction stays committed. An attempt may have taken effect in an external system, for example by charging a card.

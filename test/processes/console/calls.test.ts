@@ -76,7 +76,9 @@ async function handleCalls<Session extends object>(
   expect(await keysOn('calls?name=cards&operation=charge')).toEqual([failed, delayed])
   const first = await read('calls?name=cards')
   expect(first).toContain('Showing 50 of 57 calls.')
-  expect(first).toMatch(new RegExp(`>\\d{4}-\\d\\d-\\d\\d [\\d:]{8}</td>.*?href="transaction\\?name=${receipt.id}"`))
+  expect(first).toMatch(
+    new RegExp(`>\\d{4}-\\d\\d-\\d\\d [\\d:]{8} UTC</time></td>.*?href="transaction\\?name=${receipt.id}"`),
+  )
   const next = /href="([^"]*)">Next page/.exec(first)?.[1]?.replaceAll('&#38;', '&') ?? ''
   expect(new Set([...(await keysOn('calls?name=cards')), ...(await keysOn(next))]).size).toBe(57)
 
@@ -212,7 +214,9 @@ test('a call that succeeds after a retry is no longer stored, and an older form 
   server.isDown = false
   await post(path, await fill('try', ''))
   await expect.poll(() => read(path)).toContain('<p>The call is no longer stored in mailer')
-  expect(await post(path, discard)).toMatch(/Not done\.[^<]*no longer stored/)
+  expect(await post(path, discard)).toMatch(
+    /Not done\.[^<]*no longer stored.*<p>The call is no longer stored in mailer\. /s,
+  )
   expect(server.sent).toBe(1)
 })
 

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { makeManifest } from '@verdict/coordinator'
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { systemClock, systemRandom, type World } from '@verdict/runtime'
-import type { Browser, BrowserContext, Page } from 'playwright-core'
+import type { Browser, BrowserContext, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { GroupClient } from '../../../packages/admin/src/requests/group-client.ts'
 import { Console } from '../../../packages/cli/src/console/console.ts'
@@ -220,11 +220,59 @@ test('the row under the mouse stays there, and the list catches up when the mous
   const page = await openOrders()
   await page.getByRole('link', { name: 'order 2' }).hover()
   group.now = withOrders(1, 2, 3, 4)
-  await page.getByText('Updates wait').waitFor()
+  await page.getByText('These rows keep their order').waitFor()
   expect(await page.locator('a:hover').textContent()).toBe('order 2')
   await page.mouse.move(0, 0)
   await page.getByRole('link', { name: 'order 4' }).waitFor()
-  expect(await page.getByText('Updates wait').isVisible()).toBe(false)
+  expect(await page.getByText('These rows keep their order').isVisible()).toBe(false)
+})
+
+/** Whether an element is on the screen, and not covered. */
+function isSeen(element: Locator): Promise<boolean> {
+  return element.evaluate((node) => {
+    const { x, y, width, height } = node.getBoundingClientRect()
+    return node.contains(node.ownerDocument.elementFromPoint(x + width / 2, y + height / 2))
+  })
+}
+
+test('the card under the mouse stays there, while its facts and the rest of the page are current', async () => {
+  const page = await open(await serve())
+  const card = page.locator('.replicas li').first()
+  await card.getByText('Leader').hover()
+  const place = await card.boundingBox()
+  for (const observed of [situations['no leader'], situations['several at once'], situations.well]) {
+    group.now = observed
+    const [{ summary }] = diagnose(observed)
+    await waitForHeading(page, summary)
+    await page.locator('#state').getByText(summary).waitFor()
+    const roles = await page.locator('.replicas li span').allTextContents()
+    expect(roles.map((role) => role.startsWith('No answer'))).toEqual(
+      observed.replicas.map((each) => !('report' in each)),
+    )
+    expect((await card.boundingBox())?.y, summary).toBeCloseTo(place?.y ?? 0, -0.5)
+    expect(await isSeen(page.locator('#state'))).toBe(true)
+  }
+})
+
+test('the row with the focus stays in view while many rows arrive', async () => {
+  const page = await openOrders()
+  const link = page.getByRole('link', { name: 'order 2', exact: true })
+  await link.focus()
+  group.now = withOrders(...Array.from({ length: 60 }, (_, n) => n + 1))
+  await page.getByRole('link', { name: 'order 60' }).waitFor()
+  expect(await isSeen(link)).toBe(true)
+})
+
+test('one long value does not squeeze the other columns', async () => {
+  const page = await openOrders()
+  const widths = async () =>
+    await page.locator('.transactions th').evaluateAll((all) => all.map((th) => th.clientWidth))
+  const { activity = expect.fail('there is no activity'), ...observed } = withOrders(1)
+  const transactions = (activity.transactions ?? []).map((each) => ({ ...each, about: 'a long label '.repeat(15) }))
+  group.now = { ...observed, activity: { ...activity, transactions } }
+  await page.getByRole('link', { name: 'a long label' }).waitFor()
+  const all = await widths()
+  expect(Math.max(...all)).toBeLessThan(all.reduce((sum, width) => sum + width) / 2)
 })
 
 test('a form keeps its text and its focus while its command is unavailable', async () => {

@@ -223,6 +223,9 @@ const unconfirmedMessages: typeof done = {
     'The call was not discarded, because another command has just changed it. Check it with `verdict call show`.',
 }
 
+export const whenCallsAreDeleted =
+  'A call is deleted once it has completed, been compensated, or been forwarded to another service.'
+
 function printCall(
   context: CommandContext,
   participant: string,
@@ -232,7 +235,7 @@ function printCall(
   if (shown === undefined)
     throw new CommandError(
       'notFound',
-      `The call is no longer stored in ${participant}, or the key is wrong. A call is deleted once it has completed, been compensated, or been forwarded to another service.`,
+      `The call is no longer stored in ${participant}, or the key is wrong. ${whenCallsAreDeleted}`,
     )
   const { due, code: _, about = null, refusal = null, traceparent = null, ...call } = shown
   const details = { participant, ...call, about, due: due.toISOString(), ...reasonsOf(shown), refusal, traceparent }

@@ -78,7 +78,7 @@ async function stayConnected(
       })
     } catch (error) {
       if (!(error instanceof CommandError && error.exitCode === exitCodes.unavailable)) throw error
-      served.disconnected(error.message)
+      served.disconnected(error)
       if (await withTimeLimit(processClock, reconnectMs, () => stopped.then(() => true))) return
     }
   }

@@ -14,6 +14,7 @@ import {
 import { type DecisionRisk, unconfirmedRisks } from '@verdict/protocol/internal'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
+import { recoverFirstAdvice } from '../findings/finding.ts'
 import { checkAbort } from '../reconcile/abort-risks.ts'
 import { findTransaction, findUndecided, readRecord, type TransactionView } from '../requests/records.ts'
 import { typedId } from '../requests/typed-ids.ts'
@@ -135,7 +136,7 @@ function confirmation(
 async function resolve(context: CommandContext, id: string, options: ResolveOptions): Promise<void> {
   const { by, because, gone } = options
   const participant = participantName(typedName(options.participant))
-  const warning = 'After this command, the group no longer waits for this branch'
+  const warning = `${recoverFirstAdvice([participant])} After this command, the group no longer waits for this branch`
   // The command names the hazards that are open now. If it arrives again later, it resolves no newer ones.
   const buildOrder = async (client: GroupClient): Promise<Order> => {
     const found = await readRecord(client, typedId(id))

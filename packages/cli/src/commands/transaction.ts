@@ -246,6 +246,7 @@ export function describeNothing(
 /** Describes the record of a transaction. */
 export function describeTransaction(shown: RecordedTransaction, nowMs: number, paint: Paint): string {
   const { id, about, outcome, settled, decidedAt, actor, reason, branches, hazards, digest, traceparent } = shown
+  const unconfirmed = describeUnconfirmed(shown)
   const facts: readonly (readonly [name: string, value: string])[] = [
     ['transaction', id],
     ...(about === null ? [] : [['about', about] as const]),
@@ -254,6 +255,7 @@ export function describeTransaction(shown: RecordedTransaction, nowMs: number, p
     ...(reason === null ? [] : [['reason', describeReason(reason, hazards.length === 0)] as const]),
     ...(actor.kind === 'owner' ? [] : [['by', describeActor(actor)] as const]),
     ['settled', settled ? 'yes' : paint('yellow', describeUnsettled(hazards))],
+    ...(unconfirmed === undefined ? [] : [['unconfirmed', paint('yellow', unconfirmed)] as const]),
     ['decided', describeOnePhase(shown) ?? `${decidedAt} (${describeAge(nowMs - Date.parse(decidedAt))} ago)`],
     ['digest', digest],
     // Tracing tools search for the trace id alone. `--json` has the whole context.
@@ -277,6 +279,18 @@ export function describeTransaction(shown: RecordedTransaction, nowMs: number, p
   const missing = describeMissingBranches(shown)
   const parts = [lines.join(''), branches.length > 0 && branchTable, missing && `${missing}\n`, warnings.join('')]
   return parts.filter(Boolean).join('\n')
+}
+
+/** Names the services whose branches an operator has resolved, so that the group no longer waits for them. */
+export function describeUnconfirmed({ hazards }: RecordedTransaction): string | undefined {
+  const sentences = hazards.flatMap(({ participant, kind, resolved }) => {
+    if (resolved === null) return []
+    const resolution = `an operator (${resolved.by}) resolved its branch`
+    return kind === 'never-acknowledged'
+      ? `${participant} never confirmed the outcome before ${resolution}, which may still be prepared.`
+      : `${participant} could not apply the outcome, and ${resolution}.`
+  })
+  return [...new Set(sentences)].join(' ') || undefined
 }
 
 /** Says that a record may lack services. Only a commit request of the client lists all of them. */

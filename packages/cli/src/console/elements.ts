@@ -16,9 +16,17 @@ export function milliseconds(value: number | undefined): string {
   return value === undefined ? amount(value) : `${amount(Number(value.toFixed(value < 10 ? 1 : 0)))}\u00a0ms`
 }
 
-/** A time in ISO 8601 as a date and a time of day in UTC. */
-export function time(iso: string): string {
-  return iso.slice(0, 19).replace('T', ' ')
+/** The parts of `2026-01-31 12:00:00` that a time can show. */
+const timeParts = { date: [0, 19], seconds: [11, 19], minutes: [11, 16] } as const
+
+/**
+ * Writes a time that is given in ISO 8601 or in ms since 1970. Every time of the console is in UTC, as in the logs and
+ * the command line, so that operators in different places can compare what they see.
+ */
+export function time(at: string | number | null | undefined, parts: keyof typeof timeParts = 'date'): Markup {
+  const iso: string | null = new Date(at ?? Number.NaN).toJSON()
+  if (iso === null) return markup`Unknown`
+  return markup`<time>${iso.slice(...timeParts[parts]).replace('T', ' ')} UTC</time>`
 }
 
 /** Writes a list of names and values. A fact without a value is left out. */

@@ -1,6 +1,8 @@
 import { CommandError, findReplicas, GroupClient, type KnownGroup } from '@verdict/admin'
 import type { GroupName, StatusReport } from '@verdict/protocol'
-import type { Clock, Timer } from '@verdict/runtime'
+import { type Clock, NatsConnectionError, type Timer } from '@verdict/runtime'
+import { isMisconfigured } from '@verdict/runtime/internal'
+import { knownName } from '../findings/network.ts'
 import {
   callsOf,
   leaderReport,
@@ -46,9 +48,11 @@ export class GroupWatch {
   readonly #options: GroupWatchOptions
   readonly #listeners = new Set<(observed: Observation) => void>()
   readonly #lastReplyMs = new Map<string, number>()
+  /** The names of the replicas, which their ids may have only in part. */
+  #names = new Map<string, string | undefined>()
   #client: GroupClient | undefined
   #group: KnownGroup | undefined
-  #disconnected = 'Not connected to NATS yet.'
+  #disconnected: Error = new Error('Not connected to NATS yet.')
   #unreachableSinceMs: number | undefined
   #ledMs: number | undefined
   #calls: readonly ObservedCalls[] = []
@@ -75,7 +79,7 @@ export class GroupWatch {
   }
 
   /** There is no connection, for this reason. */
-  disconnected(why: string): void {
+  disconnected(why: Error): void {
     this.#client?.close()
     this.#client = undefined
     this.#disconnected = why
@@ -125,19 +129,40 @@ export class GroupWatch {
   }
 
   async #observe(): Promise<Observation> {
-    const { clock, address } = this.#options
-    const atMs = clock.wallMs()
+    const atMs = this.#options.clock.wallMs()
     if (this.#last !== undefined && atMs - this.#last.atMs > gapMs) this.#forget()
-    const trouble = this.#client === undefined ? this.#disconnected : this.#client.world.bus.trouble?.(Infinity)
     const observed =
-      this.#client === undefined || trouble !== undefined
-        ? this.#unreachable(atMs, { why: trouble ?? '', lostNats: address })
+      this.#client === undefined
+        ? this.#unreachable(atMs, this.#explain(this.#disconnected, true))
         : await this.#request(this.#client, atMs)
-    this.#last = observed
-    return observed
+    this.#last = this.#withNames(observed)
+    return this.#last
+  }
+
+  /** Says whether the servers are away, or refuse this console. */
+  #explain({ message: why, cause }: Error, isDisconnected: boolean): Omit<Unreachable, 'forMs'> {
+    if (cause instanceof NatsConnectionError && isMisconfigured(cause)) return { why, refused: 'login' }
+    if (cause instanceof Error && cause.name === 'NatsPermissionError') return { why, refused: 'request' }
+    return isDisconnected ? { why, lostNats: this.#options.address } : { why }
+  }
+
+  /** Keeps the names for the time when no server can report them. */
+  #withNames(observed: Observation): Observation {
+    const replicas = observed.replicas.map((each) => {
+      const name = knownName(observed, each.replica) ?? this.#names.get(each.replica)
+      return name === undefined || name === each.replica ? each : { ...each, name }
+    })
+    this.#names = new Map(replicas.map(({ replica, name }) => [replica, name]))
+    return { ...observed, replicas }
   }
 
   async #request(client: GroupClient, atMs: number): Promise<Observation> {
+    const why = client.world.bus.trouble?.(Infinity)
+    if (why !== undefined) {
+      // A bus reports a login that is refused after a reconnect only as text.
+      const isRefused = why.includes('the server rejected')
+      return this.#unreachable(atMs, isRefused ? { why, refused: 'login' } : { why, lostNats: this.#options.address })
+    }
     try {
       this.#group ??= await findReplicas(client, this.#options.name)
       const reports = await requestReports(client, this.#group)
@@ -152,8 +177,7 @@ export class GroupWatch {
       return { ...observed, ...this.#durations(observed), ...details, calls: this.#calls }
     } catch (error) {
       if (!(error instanceof CommandError)) throw error
-      const isRefused = error.cause !== undefined // by NATS, for want of a permission
-      return this.#unreachable(atMs, { why: error.message, ...(isRefused && { lostNats: this.#options.address }) })
+      return this.#unreachable(atMs, this.#explain(error, false))
     }
   }
 

@@ -16,9 +16,10 @@ const spoken = document.querySelector('#spoken')
 const paused = document.querySelector('#paused')
 let readAtMs = Date.now()
 let hasMouse = false
-/** The `main` element that the server has sent last, until it is shown. */
+/** The `main` element that the server has sent last. */
 let latest
-let shownLayout = layoutOf(main)
+/** The parent of the row that was under the mouse at the last update. */
+let heldList
 follow()
 setInterval(showAge, 1_000)
 
@@ -72,19 +73,43 @@ function parse(html) {
   return new DOMParser().parseFromString(html, 'text/html').body.firstElementChild
 }
 
-/** Shows the latest `main`, unless that would put another row under the mouse. */
-function show() {
-  if (latest === undefined) return
-  const isOnRow = hasMouse && main.querySelector(`:is(${rows}, .also > summary, nav a):hover`) !== null
-  paused.hidden = !isOnRow || layoutOf(latest) === shownLayout
-  if (!paused.hidden) return
-  shownLayout = layoutOf(latest)
-  morph(main, latest)
-  latest = undefined
+/** The row under the mouse, which must not turn into another one just before a click. */
+function hoveredRow() {
+  const hovered = hasMouse ? main.querySelector(`:is(${rows}, .also > summary, nav a):hover`) : null
+  return hovered?.closest('.also') ?? hovered
 }
 
-function layoutOf(root) {
-  return [root.dataset.key, ...Array.from(root.querySelectorAll(`${rows}, a, [id]`), identityOf)].join('\n')
+/** Shows the latest `main`. The rows around the mouse get their new facts, but keep their order and their place. */
+function show() {
+  if (latest === undefined) return
+  const hovered = hoveredRow()
+  const hoveredTop = hovered?.getBoundingClientRect().top
+  const focused = document.activeElement?.closest(`${rows}, .also > summary`)
+  const keepsFocus = focused && isInView(focused)
+  heldList = hovered?.parentElement
+  paused.hidden = true
+  morph(main, latest.cloneNode(true))
+  if (hovered?.isConnected) return keepAt(hovered, hoveredTop)
+  addRoom(0, 0)
+  if (keepsFocus) focused.scrollIntoView({ block: 'nearest' })
+}
+
+function isInView(element) {
+  const { top, bottom } = element.getBoundingClientRect()
+  return bottom > 0 && top < innerHeight
+}
+
+/** Scrolls a row back to its place on the screen. The page gets the room that it lacks for that. */
+function keepAt(row, top) {
+  addRoom(0, 0)
+  const wanted = scrollY + row.getBoundingClientRect().top - top
+  addRoom(Math.max(0, -wanted), Math.max(0, wanted + innerHeight - document.body.offsetHeight))
+  scrollTo(scrollX, wanted)
+}
+
+function addRoom(above, below) {
+  document.body.style.setProperty('--room-above', `${above}px`)
+  document.body.style.setProperty('--room-below', `${below}px`)
 }
 
 /** Only nodes with the same identity are made alike, so a link, a button or a row never turns into another one. */
@@ -92,7 +117,8 @@ function identityOf(node) {
   if (node.nodeType !== Node.ELEMENT_NODE) return node.nodeName
   const isRow = node.matches(rows)
   const target = (isRow ? node.querySelector('a') : node)?.getAttribute('href')
-  return `${node.nodeName} ${node.id} ${target ?? (isRow ? node.firstChild.textContent : node.dataset.copy)}`
+  const name = node.id || node.getAttribute('aria-labelledby') || node.classList[0]
+  return `${node.nodeName} ${name} ${target ?? (isRow ? node.firstChild.textContent : node.dataset.copy)}`
 }
 
 /** Makes one element like another, and leaves alone what is the same: what was typed, opened or selected stays. */
@@ -104,6 +130,7 @@ function morph(now, next) {
   const unused = Map.groupBy(now.childNodes, identityOf)
   const pairs = Array.from(next.childNodes, (child) => [unused.get(identityOf(child))?.shift(), child])
   const gone = [...unused.values()].flat()
+  if (now === heldList) return morphInPlace(now, pairs, gone)
   for (const node of gone) drop(node)
   let at = now.firstChild
   for (const [same, child] of pairs) {
@@ -111,9 +138,20 @@ function morph(now, next) {
     // An element that is moved loses the focus, so the others move around it.
     if (same === at || same?.contains(document.activeElement)) at = same.nextSibling
     else now.insertBefore(same ?? child, at)
-    if (same?.nodeType === Node.ELEMENT_NODE) morph(same, child)
-    else if (same !== undefined && same.data !== child.data) same.data = child.data
+    update(same, child)
   }
+}
+
+/** Updates the rows of a list, but adds, removes and moves none. */
+function morphInPlace(list, pairs, gone) {
+  paused.hidden = gone.length === 0 && pairs.every(([same], at) => same === list.childNodes[at])
+  for (const node of gone) node.setAttribute?.('data-gone', '')
+  for (const [same, child] of pairs) update(same, child)
+}
+
+function update(node, next) {
+  if (node?.nodeType === Node.ELEMENT_NODE) morph(node, next)
+  else if (node !== undefined && node.data !== next.data) node.data = next.data
 }
 
 function isFilledIn(element) {
@@ -134,13 +172,18 @@ function drop(node) {
 
 document.addEventListener('pointermove', ({ pointerType }) => {
   hasMouse = pointerType !== 'touch' // after a touch, `:hover` matches until the next one
-  show()
+  if (hoveredRow()?.parentElement !== heldList) show()
 })
 
-document.documentElement.addEventListener('pointerleave', () => {
+document.documentElement.addEventListener('pointerleave', releaseRows)
+
+// A command may act on the rows of the page, so none may be held back.
+document.addEventListener('focusin', ({ target }) => target.closest('.order') && releaseRows())
+
+function releaseRows() {
   hasMouse = false
   show()
-})
+}
 
 document.addEventListener('click', ({ target }) => {
   const text = target.dataset?.copy

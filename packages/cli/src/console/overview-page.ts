@@ -7,7 +7,7 @@ import { leaderReport, type Observation, type ObservedReplica } from '../finding
 import { toleranceOf } from '../findings/tolerance.ts'
 import { type Markup, markup } from '../markup.ts'
 import { writeActivity } from './activity-view.ts'
-import { age } from './elements.ts'
+import { age, time } from './elements.ts'
 import { labelOf, writeCollapsed, writeDetails } from './finding-view.ts'
 import { linkToManual } from './manual-page.ts'
 import type { Page } from './page.ts'
@@ -46,15 +46,10 @@ export function writeGroupState(observed: Observation): Markup {
 /** Most rows of a list. */
 const maxRows = 50
 
-function describeSince(finding: Finding, atMs: number): string {
+function describeSince(finding: Finding, atMs: number): Markup {
   const { sinceMs } = finding
-  if (sinceMs === undefined) return `${labelOf(finding)} · ${clockTime(atMs)}`
-  return `${labelOf(finding)} since ${clockTime(atMs - sinceMs)} · ${age(sinceMs)}`
-}
-
-/** Hours and minutes where the console runs. */
-function clockTime(ms: number): string {
-  return new Date(ms).toTimeString().slice(0, 5)
+  if (sinceMs === undefined) return markup`${labelOf(finding)} · ${time(atMs, 'minutes')}`
+  return markup`${labelOf(finding)} since ${time(atMs - sinceMs, 'minutes')} · ${age(sinceMs)}`
 }
 
 function writeDeadlocks(observed: Observation): Markup | undefined {
@@ -88,5 +83,5 @@ function writeReplica({ replica, isLearner, report, silentMs }: ObservedReplica,
   const wasQueried = observed.unreachable === undefined
   const silent = silentMs === undefined ? (wasQueried ? 'No answer' : 'Unknown') : `No answer for ${age(silentMs)}`
   const state = report === undefined ? silent : isLearner ? 'Learner (no vote)' : roles[report.role]
-  return markup`<li data-role="${report?.role ?? 'silent'}"><b>${name}</b> <span>${state}</span>${name !== replica && markup` <small>${replica}</small>`}</li>`
+  return markup`<li data-role="${report?.role ?? 'silent'}"><b>${name}</b> <span>${state}</span>${!name.includes(replica) && markup` <small>${replica}</small>`}</li>`
 }

@@ -57,9 +57,10 @@ export function writePage({ title, at, main, refresh }: Page, state: Markup, liv
 <link rel="icon" href="data:,"><link rel="stylesheet" href="console.css"><script type="module" src="live.js"></script></head>
 <body${!isFixed && markup` data-live="${live.toString()}"`}><header><b>Verdict</b><nav aria-label="Pages">${links}</nav>
 <form action="search" role="search" aria-label="All transactions"><input type="search" name="q" required aria-label="Transaction id or label" placeholder="Transaction id or label" spellcheck="false"><button>Search</button></form></header>
-${state}<p id="paused" hidden>Updates wait while the pointer is on a row.</p>
+<p id="paused" hidden>These rows keep their order while the pointer is on them.</p>
+<div id="top">${state}
 <p id="lost" role="alert" hidden>The console has stopped, or the connection to it was lost. This page is out of date. Start <code>verdict console</code> again, and open its link.</p>
-${refresh !== 'never' && markup`<p id="old" hidden>This page shows the state of <span></span> ago. ${isFixed ? 'Reload it to see the current state.' : 'It is waiting for an update.'}</p>`}
+${refresh !== 'never' && markup`<p id="old" hidden>This page shows the state of <span></span> ago. ${isFixed ? 'Reload it to see the current state.' : 'It is waiting for an update.'}</p>`}</div>
 <p id="spoken" role="status" class="unseen"></p>
 ${main}</body></html>`.text
 }

@@ -1,7 +1,7 @@
 import { maxListedSchedules, maxReportedSchedules } from '@verdict/protocol/internal'
 import type { Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
-import { age, writeTable } from './elements.ts'
+import { age, time, writeTable } from './elements.ts'
 import { linkToManual } from './manual-page.ts'
 import { type Page, pathOf } from './page.ts'
 
@@ -29,7 +29,7 @@ export function writeSchedules({ instances }: Observation): Markup {
         markup`<a href="${pathOf({ kind: 'calls', name: participant })}">${participant}</a>`,
         operation,
         markup`<code>${text}</code>`,
-        new Date(nextAtMs ?? Number.NaN).toJSON()?.slice(0, 16).replace('T', ' ') ?? '–',
+        nextAtMs === undefined ? '–' : time(nextAtMs),
         [...new Set(same.map(({ problem = 'active' }) => problem))].join(', '),
         error === undefined ? '–' : `${error.code}, ${age(error.ageMs)} ago`,
       ]
@@ -37,6 +37,6 @@ export function writeSchedules({ instances }: Observation): Markup {
   const none = instances
     ? 'No running service reports a schedule.'
     : 'The schedules are unknown, because no leader has listed the services.'
-  const titles = ['Service', 'Operation', 'Schedule', 'Next time (UTC)', 'State', 'Recent error']
+  const titles = ['Service', 'Operation', 'Schedule', 'Next time', 'State', 'Recent error']
   return markup`<div>${rows.length > 0 ? writeTable(titles, rows) : markup`<p>${none}</p>`}</div>`
 }

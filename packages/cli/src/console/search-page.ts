@@ -45,9 +45,9 @@ function writeMatches(result: SearchResult): Markup {
   const rows = result.transactions.map((match) => [
     markup`<bdi>${match.about ?? ''}</bdi>`,
     describeOutcome(match),
-    match.at === null ? '' : time(match.at),
+    time(match.at),
     markup`<a href="${pathOf({ kind: 'transaction', name: match.id })}">${match.id}</a>`,
   ])
-  return markup`${rows.length > 0 && writeTable(['Label', 'Outcome', 'Time (UTC)', 'Transaction'], rows)}
+  return markup`${rows.length > 0 && writeTable(['Label', 'Outcome', 'Time', 'Transaction'], rows)}
 ${searchNotes(result).map((note) => markup`<p class="counts">${note}</p>`)}`
 }

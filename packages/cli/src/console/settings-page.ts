@@ -30,7 +30,7 @@ function writeSettings(settings: readonly ShownSetting[], query: URLSearchParams
       name,
       markup`<code>${text.slice(0, maxValueLength)}</code>${text.length > maxValueLength && markup`<small>The value is cut. <code>verdict setting get</code> prints all of it.</small>`}`,
       String(revision),
-      changed ? markup`${changed.because}<small>${changed.by}, ${time(changed.at)} UTC</small>` : '–',
+      changed ? markup`${changed.because}<small>${changed.by}, ${time(changed.at)}</small>` : '–',
     ]
   })
   const next = settings.length > settingsPerPage ? settings[settingsPerPage - 1]?.name : undefined

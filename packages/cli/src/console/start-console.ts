@@ -35,7 +35,7 @@ export interface ConnectedConsole extends AsyncDisposable {
   /** Sends all requests by this connection from now on. */
   connected(client: GroupClient): void
   /** There is no connection, for this reason. */
-  disconnected(why: string): void
+  disconnected(why: Error): void
 }
 
 /** @throws Error if the port is taken */

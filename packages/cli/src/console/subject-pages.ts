@@ -5,7 +5,7 @@ import { servicesOf } from '../findings/services.ts'
 import { type Markup, markup } from '../markup.ts'
 import { writeAction } from './actions.ts'
 import { viewCalls, writeOutboxes } from './calls-page.ts'
-import { writeFacts, writeTable } from './elements.ts'
+import { time, writeFacts, writeTable } from './elements.ts'
 import { type Page, pathOf, writeText } from './page.ts'
 import { reasonOf } from './run-command.ts'
 import { unknownServices, writeService, writeServices } from './services-page.ts'
@@ -16,7 +16,7 @@ import { viewTransaction } from './transaction-page.ts'
 export async function subjectPage({ kind, name }: Subject, options: SubjectOptions): Promise<Page> {
   const { title, at, view, writeAll } = subjects[kind]
   const { observed, ticket, result } = options
-  const { body, offers = [] }: Partial<SubjectView> = name === '' ? {} : await view(name, options)
+  const { body, offers = [], history }: Partial<SubjectView> = name === '' ? {} : await view(name, options)
   const search =
     title.label !== undefined &&
     (name === '' || kind === 'transaction') &&
@@ -24,7 +24,7 @@ export async function subjectPage({ kind, name }: Subject, options: SubjectOptio
   const heading = name === '' ? title.page : title.of(name)
   const commands = ticket === undefined ? noCommands : offers.map((offer) => writeAction(offer, ticket))
   // The commands have their own section, so that an update of the rest leaves an open form where it is.
-  const main = markup`<main class="subject"><h1>${heading}</h1>${search}${result}<div id="subject">${body ?? writeAll?.(observed)}</div>${offers.length > 0 && markup`<section id="commands"><h2>Commands</h2>${commands}</section>`}</main>`
+  const main = markup`<main class="subject"><h1>${heading}</h1>${search}${result}<div id="subject">${body ?? writeAll?.(observed)}</div>${offers.length > 0 && markup`<section id="commands"><h2>Commands</h2>${commands}</section>`}${history && markup`<section id="history">${history}</section>`}</main>`
   return { title: heading, at, refresh: name === '' || kind === 'service' ? 'often' : 'slowly', main }
 }
 
@@ -101,6 +101,6 @@ async function viewStore(participant: string, { run, group, ticket }: SubjectOpt
   )
   if (found.out === '') return { body: markup`<p>${writeText(reasonOf(found))}</p>` }
   const { store, left } = JSON.parse(found.out) as ShownStore
-  const moved = left === null ? 'No' : `Recorded by ${left.by} at ${left.at}: ${left.because}`
+  const moved = left === null ? 'No' : markup`Recorded by ${left.by} at ${time(left.at)}: ${left.because}`
   return { body: writeFacts({ Database: store, Moved: moved }), offers: left === null ? [{ name: 'moved' }] : [] }
 }

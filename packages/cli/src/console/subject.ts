@@ -20,4 +20,6 @@ export interface SubjectOptions {
 export interface SubjectView {
   readonly body: Markup
   readonly offers?: readonly Offer[]
+  /** Follows the commands, because it can be long. */
+  readonly history?: Markup
 }

@@ -3,15 +3,16 @@ import { withoutRaisedText } from '@verdict/protocol/internal'
 import {
   describeMissingBranches,
   describeOnePhase,
+  describeUnconfirmed,
   type RecordedTransaction,
   type ShownTransaction,
 } from '../commands/transaction.ts'
 import { describeOutcome, type FoundTransaction, type SearchResult } from '../commands/transaction-search.ts'
 import { describeServices, explainAbort, listReported } from '../findings/abort-reasons.ts'
-import { list } from '../findings/finding.ts'
+import { list, recoverFirstAdvice } from '../findings/finding.ts'
 import { leaderReport } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
-import { lanesOf, type Picture, textOf } from '../picture/picture.ts'
+import { foldRepeats, lanesOf, type Picture, textOf } from '../picture/picture.ts'
 import { drawSvg } from '../picture/svg.ts'
 import type { Offer } from './actions.ts'
 import { time, writeFacts, writeTable } from './elements.ts'
@@ -33,17 +34,15 @@ export async function viewTransaction(typed: string, { run, observed }: SubjectO
   const leader = leaderReport(observed)
   if (shown.recorded) {
     const waitingFor = leader?.inDoubt.find((each) => each.id === id)?.waitingFor
-    const body = markup`${writeRecord(shown, leader)}${picture ?? unknownTimeline}${reported}`
-    if (shown.settled) return { body, offers: offersForTroubles(id, leader) }
+    const view = { body: writeRecord(shown, leader), history: markup`${picture ?? unknownTimeline}${reported}` }
+    if (shown.settled) return { ...view, offers: offersForTroubles(id, leader) }
     const hazardous = shown.hazards.toSorted((a, b) => Number(a.resolved !== null) - Number(b.resolved !== null))
-    const services = [
-      ...hazardous.map(({ participant }) => participant),
-      ...quarantinedIn(id, leader),
-      ...(waitingFor ?? shown.branches.map(({ participant }) => participant)),
-    ]
-    return { body, offers: [offerToResolve(services), { name: 'retry' }] }
+    const troubled = [...hazardous.map(({ participant }) => participant), ...quarantinedIn(id, leader)]
+    const awaited = waitingFor ?? shown.branches.map(({ participant }) => participant)
+    const silent = awaited.filter((name) => !troubled.includes(name))
+    return { ...view, offers: [offerToResolve(troubled, silent), { name: 'retry' }] }
   }
-  const explanation = markup`<p>${writeText(reasonOf(found))}</p>${picture}`
+  const explanation = markup`<p>${writeText(reasonOf(found))}</p>`
   const match = reported === undefined ? await searchReport(id, run) : undefined
   const { outcome = 'in-doubt' } = match ?? listReported(observed).find((each) => each.id === id) ?? {}
   const isPending = [...(leader?.collecting ?? []), ...(leader?.unaccounted ?? [])].some((each) => each.id === id)
@@ -51,8 +50,9 @@ export async function viewTransaction(typed: string, { run, observed }: SubjectO
   const canAbort = isPending || (shown.found === 'none' && parseId(id).mark === 'kept' && outcome === 'in-doubt')
   const isExplained = outcome !== 'in-doubt' && !isPending
   return {
-    body: markup`${reported}${match && writeMatch(id, match)}${isExplained ? markup`<details class="counts"><summary>Why there is no timeline</summary>${explanation}</details>` : explanation}`,
+    body: markup`${reported}${match && writeMatch(id, match)}${isExplained ? markup`<details class="counts"><summary>Why there is no ${picture ? 'record' : 'timeline'}</summary>${explanation}</details>` : explanation}`,
     offers: [...offersForTroubles(id, leader), ...(canAbort ? [{ name: 'abort' } as const] : [])],
+    ...(picture && { history: picture }),
   }
 }
 
@@ -71,9 +71,11 @@ function offersForTroubles(id: string, leader: StatusReport | undefined): readon
   ]
 }
 
-function offerToResolve(services: readonly string[]): Offer {
-  const options = [...new Set(services)].map((each) => markup`<option>${each}</option>`)
-  const more = markup`<label>Service <select name="participant">${options}</select></label>
+/** @param silent the services that have reported nothing, and whose branches may be prepared */
+function offerToResolve(troubled: readonly string[], silent: readonly string[] = []): Offer {
+  const options = [...new Set([...troubled, ...silent])].map((each) => markup`<option>${each}</option>`)
+  const advice = silent.length > 0 && markup`<p>${writeText(recoverFirstAdvice(silent))}</p>`
+  const more = markup`${advice}<label>Service <select name="participant">${options}</select></label>
 <label class="check"><input type="checkbox" name="gone"> Its database is permanently lost, so the group may delete its record.</label>`
   return { name: 'resolve', more }
 }
@@ -94,8 +96,14 @@ function writeMatch(id: TransactionId, match: FoundTransaction): Markup {
     Cause: cause,
     'What to do': remedy && markup`${writeText(remedy)}`,
     Services: describeServices({ ...match, id }),
-    Reported: match.at === null ? undefined : `${time(match.at)} UTC`,
+    Reported: match.at === null ? undefined : time(match.at),
   })
+}
+
+function describeFinished(shown: RecordedTransaction, leader: StatusReport | undefined): string {
+  const unconfirmed = describeUnconfirmed(shown)
+  if (!shown.settled) return `${describeUnfinished(shown, leader)} ${unconfirmed ?? ''}`.trim()
+  return unconfirmed ? `${unconfirmed} The group no longer waits.` : 'Every service has applied the outcome.'
 }
 
 /** The leader lists only the oldest transactions. Of the others it is known only which services are behind. */
@@ -114,7 +122,7 @@ function describeUnfinished({ id, branches }: RecordedTransaction, leader: Statu
 async function writePicture(id: string, run: RunCommand): Promise<Markup | undefined> {
   const { out } = await run('txn', 'show', '--picture', '--json', '--', id)
   if (out === '') return undefined
-  const picture = inPlainWords(JSON.parse(out) as Picture)
+  const picture = foldRepeats(inPlainWords(JSON.parse(out) as Picture))
   return markup`<h2>Timeline</h2><div class="wide">${drawSvg(picture)}</div>
 <details><summary>As a table</summary>${writeEvents(picture)}</details>`
 }
@@ -137,7 +145,7 @@ function writeEvents({ events }: Picture): Markup {
 }
 
 function writeRecord(shown: RecordedTransaction, leader: StatusReport | undefined): Markup {
-  const { id, about, outcome, settled, traceparent, decidedAt, onePhase, reason, actor, branches, hazards } = shown
+  const { id, about, outcome, traceparent, decidedAt, onePhase, reason, actor, branches, hazards } = shown
   const by =
     actor.kind === 'owner'
       ? undefined
@@ -147,20 +155,20 @@ function writeRecord(shown: RecordedTransaction, leader: StatusReport | undefine
   const found = hazards.map(({ participant, kind, note, resolved }) => [
     participant,
     `${kind}. ${note}`,
-    resolved === null ? 'open' : `resolved by ${resolved.by} at ${resolved.at}: ${resolved.because}`,
+    resolved === null ? 'open' : markup`resolved by ${resolved.by} at ${time(resolved.at)}: ${resolved.because}`,
   ])
   return markup`${writeFacts({
     Id: id,
     Label: about ?? undefined,
     Outcome: outcome,
-    Decided: describeOnePhase({ branches, ...(onePhase && { onePhase }) }) ?? decidedAt,
+    Decided: describeOnePhase({ branches, ...(onePhase && { onePhase }) }) ?? time(decidedAt),
     By: by,
     Reason:
       reason === null
         ? undefined
         : `${reason.participant ?? ''} ${withoutRaisedText(reason.message)} (${reason.code})`.trim(),
     Trace: traceparent?.split('-')[1],
-    Finished: settled ? 'Every service has applied the outcome.' : describeUnfinished(shown, leader),
+    Finished: describeFinished(shown, leader),
   })}
 ${hazards.length > 0 && markup`<h2>Hazards</h2>${writeTable(['Service', 'What was found', 'State'], found)}`}
 <h2>Services</h2>${votes.length > 0 && writeTable(['Service', 'Vote'], votes)}${missing && markup`<p class="counts">${missing}</p>`}`

@@ -10,7 +10,7 @@ import {
 import { leaderReport, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
 import { shortId } from '../requests/typed-ids.ts'
-import { age, amount, milliseconds, writeFacts, writeFilter, writeTable } from './elements.ts'
+import { age, amount, milliseconds, time, writeFacts, writeFilter, writeTable } from './elements.ts'
 import { type Page, pathOf, writeText } from './page.ts'
 
 /** A transaction that a coordinator in this process has decided. */
@@ -42,18 +42,13 @@ export function transactionsPage(
   return { title: 'Transactions', at: '/transaction', main }
 }
 
-/** The time of day where the console runs, in the first `length` characters of `12:00:00 GMT+0100`. */
-function timeOf({ atMs }: ReportedTransaction, length: number): string {
-  return atMs === undefined ? 'Unknown' : new Date(atMs).toTimeString().slice(0, length)
-}
-
 function writeRecent(all: readonly ReportedTransaction[], filter: URLSearchParams): Markup {
   const { service, outcome, code } = Object.fromEntries(filter)
   const rows = all
     .filter((each) => !service || servicesIn(each).includes(service))
     .filter((each) => (!outcome || each.outcome === outcome) && (!code || each.code === code))
     .map((each) => [
-      timeOf(each, 8),
+      time(each.atMs, 'seconds'),
       milliseconds(each.durationMs),
       ownerOf(each.id),
       markup`${linkTo(each.id, each.about ?? each.route)}${each.about && markup`<small>${each.route}</small>`}`,
@@ -113,7 +108,7 @@ export function writeReported(observed: Observation, id: string): Markup | undef
     Label: found.about,
     Route: found.route,
     Services: describeServices(found),
-    Time: timeOf(found, 17),
+    Time: time(found.atMs),
     Duration: found.durationMs === undefined ? 'Unknown' : milliseconds(found.durationMs),
   })}`
 }

@@ -31,18 +31,17 @@ export type ReportedTransaction = KnownTransaction & Pick<ListedTransaction, 'ou
  * rare abort among frequent ones.
  */
 export function listReported(
-  { activity, atMs }: Pick<Observation, 'activity' | 'atMs'>,
+  { activity }: Pick<Observation, 'activity'>,
   decided: readonly Omit<ListedTransaction, 'participants'>[] = [],
 ): readonly ReportedTransaction[] {
   const { transactions = [], examples = [] } = activity ?? {}
   const aborts = examples.map((example) => ({ ...example, outcome: 'aborted' as const }))
-  const rows: (ReportedTransaction & { readonly ageMs?: number })[] = [...transactions]
+  const rows: ReportedTransaction[] = [...transactions]
   // With a kept id, one attempt may abort and a later one commit.
   for (const other of [...aborts, ...decided])
     if (!rows.some(({ id, outcome }) => id === other.id && outcome === other.outcome)) rows.push(other)
-  // An example has only the age of its report, which is good enough for the order.
-  const orderOf = (row: (typeof rows)[number]): number => row.atMs ?? atMs - (row.ageMs ?? 0)
-  rows.sort((one, other) => orderOf(other) - orderOf(one))
+  // An example has no time. Its report may be much younger than it is, so it follows the rows that have one.
+  rows.sort((one, other) => (other.atMs ?? -1) - (one.atMs ?? -1))
   return rows.map((row) => {
     const { code = '', detail } = examples.find((each) => each.id === row.id && each.code === row.code) ?? {}
     // Only the messages of databases are shown, because others may contain values.

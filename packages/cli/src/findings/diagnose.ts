@@ -107,7 +107,7 @@ function describeServices(observed: Observation): string {
   return `${count(running, 'service')} and ${running === 1 ? 'its database' : 'their databases'} answered the health check.`
 }
 
-function unreachableFinding({ why, forMs, lostNats }: Unreachable): Finding {
+function unreachableFinding({ why, forMs, lostNats, refused }: Unreachable): Finding {
   const common = {
     level: 'act',
     sinceMs: forMs,
@@ -125,6 +125,20 @@ function unreachableFinding({ why, forMs, lostNats }: Unreachable): Finding {
       blocked: 'Not known yet.',
       recovery: 'The console queries the group every second.',
       action: 'None yet.',
+    }
+  if (refused !== undefined)
+    return {
+      ...common,
+      key: `refused ${refused}`,
+      summary:
+        refused === 'login'
+          ? 'The console cannot log in to the servers, so the state of the group is unknown.'
+          : 'The login of this console is not allowed to read the state of the group.',
+      data: 'Unknown. This refusal does not mean that anything is wrong with the group.',
+      blocked: 'Only this console, unless the services have the same error.',
+      recovery: 'None.',
+      action:
+        "Fix the error shown above, and start `verdict console` again. It needs an operator's or a tool's login, not a service's.",
     }
   if (lostNats === undefined)
     return {

@@ -106,9 +106,41 @@ export function list(names: readonly string[], word: 'and' | 'or'): string {
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} ${word} ${names.at(-1)}`
 }
 
-/** The advice for a service that has prepared branches and is not running. */
-export function recoverAdvice(participant: string): string {
-  return `If ${participant} cannot start, free its rows by running \`verdict service recover ${participant} --database URL\` with its token. This finding remains after that command.`
+/**
+ * The steps for a service that is not running, although transactions wait for it.
+ * @param id the oldest of these transactions, if the leader has listed it
+ */
+export function awaitedAdvice(
+  participant: string,
+  id: string | undefined,
+  isRetired: boolean,
+): Pick<Finding, 'action' | 'command'> {
+  const recover = `by running \`verdict service recover ${participant} --database URL\` with its token`
+  const action = isRetired
+    ? `Unless you have done so, apply the outcomes ${recover}. That frees the rows, but confirms nothing to the group. To end this finding, record a manual repair for each transaction afterwards.`
+    : `Start ${participant} or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If ${participant} cannot start, free its rows ${recover}. This finding then remains until ${participant} returns. If it never will, or if its database is permanently lost, record a manual repair for each transaction.`
+  if (id === undefined) return { action }
+  const about = { kind: 'transaction', name: id } as const
+  const command = isRetired
+    ? {
+        text: resolveCommand(id, participant),
+        effect: `Stops waiting for ${participant} in the oldest transaction, and changes no data. Without \`--yes\` it only shows the transaction.`,
+      }
+    : {
+        text: `verdict txn show ${id}`,
+        effect: `Changes nothing. Shows the oldest transaction that waits for ${participant}.`,
+      }
+  return { action, command: { ...command, about } }
+}
+
+/** Precedes a manual repair for services that have not confirmed an outcome. */
+export function recoverFirstAdvice(participants: readonly string[]): string {
+  const name = participants.length === 1 ? participants[0] : 'SERVICE'
+  return `If ${list(participants, 'or')} is down but its database still exists, first run \`verdict service recover ${name} --database URL\`. Otherwise its branch stays prepared, and its changes are missing.`
+}
+
+export function resolveCommand(id: string, participant: string): string {
+  return `verdict txn resolve ${id} --participant ${participant} --by NAME --because TEXT`
 }
 
 /** Precedes the advice for branches of another group, which would be harmful for a copy. */

@@ -1,5 +1,5 @@
 import type { ServerLinks, ServerReport } from '@verdict/protocol/internal'
-import { hasName, heardMs, nameOf } from '@verdict/server'
+import { hasName, heardMs, isNameCut, nameOf } from '@verdict/server'
 import { leaderReport, type Observation } from './observation.ts'
 
 /**
@@ -61,15 +61,27 @@ export function networkOf(observed: Observation): Network {
   return { servers, cuts, leader: leader && serverOf(replicas, leader) }
 }
 
-/** The id of a replica has only the end of a long name, so the names that the servers report come first. */
-function serverOf(replicas: Observation['replicas'], id: string): string {
+/**
+ * The whole name of a replica, if that is known. Its id has only the end of a long name, so the names that the servers
+ * report, or have reported, come first.
+ */
+export function knownName({ replicas }: Pick<Observation, 'replicas'>, id: string): string | undefined {
   const servers = replicas.flatMap(({ report }) => (report?.server ? [report.server, ...report.server.peers] : []))
-  return servers.find(({ name }) => hasName(id, name))?.name ?? nameOf(id)
+  const reported = servers.find(({ name }) => hasName(id, name)) ?? replicas.find(({ replica }) => replica === id)
+  return reported?.name ?? (isNameCut(id) ? undefined : nameOf(id))
 }
 
-/** The name that the operator gave to a replica, or its id while another member has the same name. */
+function serverOf(replicas: Observation['replicas'], id: string): string {
+  return knownName({ replicas }, id) ?? nameOf(id)
+}
+
+/**
+ * The name that the operator gave to a replica, or its id while another member has the same name. If only a part of the
+ * name is known, the id is marked, because it looks like a name.
+ */
 export function givenName({ replicas }: Pick<Observation, 'replicas'>, id: string): string {
-  const name = serverOf(replicas, id)
+  const name = knownName({ replicas }, id)
+  if (name === undefined) return `${id} (replica id)`
   return replicas.some(({ replica }) => replica !== id && hasName(replica, name)) ? id : name
 }
 

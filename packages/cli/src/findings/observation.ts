@@ -39,8 +39,10 @@ export interface NatsFacts {
 export interface Unreachable {
   readonly why: string
   readonly forMs: number
-  /** Address of the NATS servers, if these do not answer, or refuse the login or the request. */
+  /** Address of the NATS servers, if these do not answer. */
   readonly lostNats?: string
+  /** What the servers refuse, if they answer. */
+  readonly refused?: 'login' | 'request'
 }
 
 /**
@@ -63,6 +65,8 @@ export interface ObservedCalls {
 
 /** What a tool knows of one replica. */
 export interface ObservedReplica extends ReplicaReply {
+  /** The name of its server, as it was reported earlier. */
+  readonly name?: string
   /** Whether it has no vote. */
   readonly isLearner: boolean
   /** For how long it has not replied. Absent if that is not known. */

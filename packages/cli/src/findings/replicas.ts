@@ -1,7 +1,7 @@
 import type { StatusReport } from '@verdict/protocol'
 import { nameOf } from '@verdict/server'
 import { type Finding, gracePeriodMs, list, manualFinishWarning, type SuggestedCommand } from './finding.ts'
-import { cutFrom, givenName, networkOf } from './network.ts'
+import { cutFrom, givenName, knownName, networkOf } from './network.ts'
 import type { Observation, ObservedReplica } from './observation.ts'
 import { isLeftOver } from './tolerance.ts'
 
@@ -21,7 +21,7 @@ export function leaderless(observed: Observation): Finding {
   const lostMs = silent.map(({ silentMs }) => silentMs ?? Infinity).toSorted((one, other) => one - other)[missing - 1]
   if (lostMs === undefined || lostMs < gracePeriodMs) return withoutLeader(voters, leaderlessMs)
   const names = silent.map(({ replica }) => givenName(observed, replica))
-  const [first] = names
+  const [first] = silent
   return {
     key: 'leaderless',
     level: 'act',
@@ -31,7 +31,7 @@ export function leaderless(observed: Observation): Finding {
     blocked: blockedWithoutLeader,
     recovery: `Once ${describeMissing(missing, silent.length)}, a leader is elected within a second and transactions continue.`,
     action: `Start ${list(names, missing === silent.length ? 'and' : 'or')}.`,
-    ...(first && { command: startReplica(first, deploymentOf(voters), ifMostAreLost) }),
+    ...(first && { command: startReplica(knownName(observed, first.replica), deploymentOf(voters), ifMostAreLost) }),
     warning: `${manualFinishWarning} Do not create a new group either.`,
     manual: 'docs/operate/runbooks/no-leader.md',
   }
@@ -227,7 +227,7 @@ function silentReplica(
       : `Start ${name}.`,
     manual: 'docs/operate/runbooks/replica-silent.md',
     command: startReplica(
-      name,
+      knownName(observed, replica),
       deployment,
       deployment.isServer
         ? 'If its disk is permanently lost, start it with an empty volume, and it joins the group again.'
@@ -291,8 +291,12 @@ function deploymentOf(replicas: readonly ObservedReplica[]): Deployment {
   }
 }
 
-function startReplica(replica: string, { startedBy, isServer }: Deployment, ifLost: string): SuggestedCommand {
-  const name = nameOf(replica)
+function startReplica(
+  known: string | undefined,
+  { startedBy, isServer }: Deployment,
+  ifLost: string,
+): SuggestedCommand {
+  const name = known ?? 'NAME'
   if (startedBy === 'kubernetes')
     return {
       text: `kubectl logs ${name} --previous`,

@@ -51,7 +51,7 @@ export const rules: readonly Rule[] = [
   { detect: unknownCalls },
   // A service behind a broken link may be running.
   { detect: (observed) => (networkOf(observed).cuts.length > 0 ? [] : abandonedCalls(observed)) },
-  { detect: withLeader((leader, { atMs }) => lateOutcomes(leader, atMs)) },
+  { detect: withLeader(lateOutcomes) },
   { detect: withLeader(lateVotes) },
   { detect: withLeader(heldCalls) },
   { detect: withLeader((leader, observed) => silentReplicas(observed, leader)) },

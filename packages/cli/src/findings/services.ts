@@ -1,11 +1,12 @@
 import { type OldBranches, parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
 import { type FailureCause, isLockConflict, type KnownService, type RecentFailures } from '@verdict/protocol/internal'
 import { describeAffected, describeAffectedByDatabase } from './affected-instances.ts'
-import { copyAdvice, count, type Finding, list, manualFinishWarning, recoverAdvice } from './finding.ts'
+import { awaitedAdvice, copyAdvice, count, type Finding, list, manualFinishWarning } from './finding.ts'
 import { asLinkSymptom } from './links.ts'
 import { cutFrom, networkOf } from './network.ts'
 import { leaderReport, type Observation } from './observation.ts'
 import { pausedInstances } from './stores.ts'
+import { oldestAwaited } from './transactions.ts'
 
 /** A service that was heard within this time may be restarting. */
 const restartMs = 10_000
@@ -50,6 +51,8 @@ export interface ObservedService extends KnownService {
   readonly transactions?: RecentFailures
   /** The number of outcomes and votes that the group awaits from it. */
   readonly awaited: number
+  /** The id of the oldest listed transaction whose outcome it has not confirmed. */
+  readonly oldestAwaited?: string
   /**
    * Present while a link between servers is broken: the servers that are cut from the leader, which cannot hear their
    * services.
@@ -65,7 +68,8 @@ export function servicesOf(observed: Observation): readonly ObservedService[] | 
   const { survey, instances = [], activity } = observed
   if (survey === undefined) return undefined
   const called = activity?.participants ?? []
-  const { awaited = [], collecting = [] } = leaderReport(observed) ?? {}
+  const leader = leaderReport(observed)
+  const { awaited = [], collecting = [] } = leader ?? {}
   const names = [...called.filter(isFailing), ...awaited].map(({ participant }) => participant)
   const unseen = [...new Set(survey.known > survey.services.length ? [] : names)]
     .filter((name) => survey.services.every(({ participant }) => participant !== name))
@@ -75,10 +79,12 @@ export function servicesOf(observed: Observation): readonly ObservedService[] | 
     const isSame = ({ participant }: { readonly participant: string }): boolean => participant === service.participant
     const transactions = called.find(isSame)
     const votes = collecting.filter(({ waitingFor }) => waitingFor.includes(service.participant))
+    const oldest = leader && oldestAwaited(leader, service.participant)
     return {
       ...service,
       instances: instances.filter(isSame),
       awaited: (awaited.find(isSame)?.count ?? 0) + votes.length,
+      ...(oldest && { oldestAwaited: oldest.id }),
       ...(transactions && { transactions }),
       ...(network.cuts.length > 0 && { hiddenServers: cutFrom(network, network.leader) }),
     }
@@ -180,7 +186,7 @@ function describeImpact(service: ObservedService, otherwise: string): string {
   const { participant, awaited } = service
   const failures = failuresOf(service)
   const failed = failures && `${describeShare(failures)} ${failures.of} with ${participant} have failed.`
-  const locked = `${count(awaited, 'transaction')} ${awaited === 1 ? 'waits' : 'wait'} for it, and prepared branches keep their rows locked.`
+  const locked = `${count(awaited, 'transaction')} ${awaited === 1 ? 'waits' : 'wait'} for it, and prepared branches keep their rows locked until the service or a recovery finishes them.`
   return `${failed ?? otherwise}${awaited > 0 ? ` ${locked}` : ''}`
 }
 
@@ -192,8 +198,8 @@ const safe = 'Safe. A transaction that fails is rolled back in every service.'
 
 function stopped(service: ObservedService): Finding {
   const { participant, heardMs, awaited, isRetired } = service
+  const id = awaited > 0 ? service.oldestAwaited : undefined
   const mayRestart = heardMs !== undefined && heardMs < restartMs && failuresOf(service) === undefined
-  const isNeeded = awaited > 0 || failuresOf(service) !== undefined
   return {
     key: `stopped ${participant}`,
     level: mayRestart ? 'wait' : 'act',
@@ -202,22 +208,30 @@ function stopped(service: ObservedService): Finding {
     data: safe,
     blocked: describeImpact(service, `Every transaction that calls ${participant} fails.`),
     recovery: `Once an instance of ${participant} starts, it finishes its prepared branches and accepts calls.`,
-    action:
-      `Start ${participant}. If it is running, check its log: it may not reach NATS or its database, or lack a NATS permission.` +
-      (awaited > 0 ? ` ${recoverAdvice(participant)}` : '') +
-      (isRetired
-        ? ` Run \`verdict service restore ${participant}\` if it is to stay. Otherwise remove the calls to it from your services.`
-        : '') +
-      (isNeeded ? '' : ' If you have removed the service permanently, retire it:'),
-    ...(!isNeeded && {
-      command: {
-        text: `verdict service retire ${participant} --by NAME --because TEXT`,
-        effect: 'Ends this finding. It changes no data, and does not prevent the service from starting.',
-        about: { kind: 'service', name: participant },
-      },
-    }),
+    ...(id === undefined ? startAdvice(service) : awaitedAdvice(participant, id, isRetired)),
     ...(awaited > 0 && { warning: manualFinishWarning }),
     manual: 'docs/operate/runbooks/service-down.md',
+    ...(isRetired && id !== undefined && { manual: 'docs/operate/runbooks/not-settled.md' }),
+  }
+}
+
+/** The advice for a stopped service for which the leader lists no outcome. */
+function startAdvice(service: ObservedService): Pick<Finding, 'action' | 'command'> {
+  const { participant, awaited, isRetired } = service
+  if (awaited > 0 && !isRetired) return awaitedAdvice(participant, undefined, false)
+  const start = `Start ${participant}. If it is running, check its log: it may not reach NATS or its database, or lack a NATS permission.`
+  if (isRetired)
+    return {
+      action: `${start} Run \`verdict service restore ${participant}\` if it is to stay. Otherwise remove the calls to it from your services.`,
+    }
+  if (failuresOf(service) !== undefined) return { action: start }
+  return {
+    action: `${start} If you have removed the service permanently, retire it:`,
+    command: {
+      text: `verdict service retire ${participant} --by NAME --because TEXT`,
+      effect: 'Ends this finding. It changes no data, and does not prevent the service from starting.',
+      about: { kind: 'service', name: participant },
+    },
   }
 }
 

@@ -11,12 +11,13 @@ import {
   type TroubleKind,
 } from '@verdict/protocol'
 import {
+  awaitedAdvice,
   count,
   type Finding,
   lateMs,
   list,
   manualFinishWarning,
-  recoverAdvice,
+  resolveCommand,
   urgentBranchMs,
   urgentCallMs,
 } from './finding.ts'
@@ -211,14 +212,15 @@ const causes: Readonly<Record<TroubleCode, { readonly reason: string; readonly a
 const recentContactMs = 10_000
 
 /** Services that have not acknowledged outcomes for long. Those that report why are in `stuck`. */
-export function lateOutcomes(leader: StatusReport, atMs: number): readonly Finding[] {
+export function lateOutcomes(leader: StatusReport, { atMs, survey }: Observation): readonly Finding[] {
   const awaited = leader.awaited ?? countAwaited(leader, atMs)
   return awaited.flatMap(({ participant, count: number, oldestMs, heardMs: silentMs }) => {
     const wrong = leader.withHazards.filter(({ hazards: found }) =>
       found.some((hazard) => hazard.participant === participant && isOpen(hazard)),
     )
     const waits = number - wrong.length // a hazard is a separate finding
-    const isUrgent = (wrong.length === 0 ? oldestMs : oldestWithoutHazardMs(leader, participant, atMs)) > urgentBranchMs
+    const oldest = oldestAwaited(leader, participant)
+    const isUrgent = (wrong.length === 0 ? oldestMs : atMs - (oldest?.decidedAtMs ?? atMs)) > urgentBranchMs
     // `overdue` names no cause and may still be at the level `wait`, so it does not replace an urgent finding.
     const isExplained = leader.troubles.some(
       (trouble) => trouble.participant === participant && !(isUrgent && trouble.kind === 'overdue'),
@@ -226,6 +228,7 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
     if (waits <= 0 || oldestMs < lateMs || isExplained) return []
     const isOne = waits === 1
     const isRunning = silentMs !== undefined && silentMs < recentContactMs
+    const isRetired = survey?.services.some((each) => each.participant === participant && each.isRetired) === true
     const isCut = leader.awaited === undefined && leader.unsettled > leader.inDoubt.length
     const description = `${isCut ? 'At least ' : ''}${count(waits, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`
     return {
@@ -236,38 +239,29 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
       summary: `The ${participant} service ${isRunning ? 'is behind' : 'does not answer'}. ${description}`,
       sinceMs: isRunning ? oldestMs : (silentMs ?? oldestMs),
       data: `Safe. ${isOne ? 'It is' : 'All are'} decided, and ${participant} commits or rolls back when it is back.`,
-      blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed in ${participant} stay locked. Its other transactions abort while a commit is unfinished. ${waits > maxUnacknowledged / 3 ? `Once ${maxUnacknowledged.toLocaleString('en')} are waiting, new transactions with this service are refused.` : 'The deferred calls of that commit wait.'}`,
+      blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed in ${participant} stay locked${isRunning ? '' : ', unless you have recovered the service'}. Its other transactions abort while a commit is unfinished. ${waits > maxUnacknowledged / 3 ? `Once ${maxUnacknowledged.toLocaleString('en')} are waiting, new transactions with this service are refused.` : 'The deferred calls of that commit wait.'}`,
       recovery: `The group resends the outcomes every 5 s. Once ${participant} is back, ${waits > 10_000 ? `it catches up, ${deliveryWindow} at a time.` : `${isOne ? 'the transaction finishes' : 'the transactions finish'} within seconds.`}`,
-      ...lateOutcomeAdvice(participant, isRunning, isUrgent),
+      ...(isRunning ? behindAdvice(participant, isUrgent) : awaitedAdvice(participant, oldest?.id, isRetired)),
       warning: manualFinishWarning,
       manual: 'docs/operate/runbooks/not-settled.md',
     }
   })
 }
 
-/**
- * The age of the oldest listed outcome that a participant has not acknowledged, and for which it has no open hazard.
- */
-function oldestWithoutHazardMs({ inDoubt }: StatusReport, participant: ParticipantName, atMs: number): number {
+/** The oldest listed outcome that a participant has not acknowledged, and for which it has no open hazard. */
+export function oldestAwaited({ inDoubt }: StatusReport, participant: ParticipantName): InDoubt | undefined {
   const waiting = inDoubt.filter(
     ({ waitingFor, hazards: found }) =>
       waitingFor.includes(participant) && !found.some((hazard) => hazard.participant === participant && isOpen(hazard)),
   )
-  return Math.max(0, ...waiting.map(({ decidedAtMs }) => atMs - decidedAtMs))
+  return waiting.toSorted((one, other) => one.decidedAtMs - other.decidedAtMs)[0]
 }
 
-function lateOutcomeAdvice(
-  participant: string,
-  isRunning: boolean,
-  isUrgent: boolean,
-): Pick<Finding, 'action' | 'command'> {
-  const start = `Start ${participant} or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. ${recoverAdvice(participant)}`
-  if (!isUrgent) return { action: isRunning ? `Check why ${participant} or its database is slow.` : start }
-  const action = isRunning
-    ? `Check that the number of waiting transactions is falling. If it is not, look for the cause in the logs of ${participant} and its database.`
-    : `${start} If the database is permanently lost, follow the runbook to resolve the transactions.`
+/** The advice for a service that runs, but is behind. */
+function behindAdvice(participant: string, isUrgent: boolean): Pick<Finding, 'action' | 'command'> {
+  if (!isUrgent) return { action: `Check why ${participant} or its database is slow.` }
   return {
-    action: `${action} To list them:`,
+    action: `Check that the number of waiting transactions is falling. If it is not, look for the cause in the logs of ${participant} and its database. To list them:`,
     command: {
       text: 'verdict txn list --in-doubt',
       effect: 'Changes nothing. Lists the decided transactions, and the services that each one waits for.',
@@ -433,10 +427,6 @@ function labelOf({ id, about }: Pick<InDoubt, 'id' | 'about'>): Pick<Finding, 'q
 
 function capitalized(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
-}
-
-function resolveCommand(id: string, participant: string): string {
-  return `verdict txn resolve ${id} --participant ${participant} --by NAME --because TEXT`
 }
 
 /** Groups items by a key, in the order in which the keys first occur. */

@@ -94,6 +94,28 @@ function orderLanes(lanes: readonly Lane[]): readonly Lane[] {
   return lanes.toSorted((one, other) => laneKinds.indexOf(one.kind) - laneKinds.indexOf(other.kind))
 }
 
+/**
+ * Draws a message that is repeated only once, with its count. A series ends when something happens for the first time,
+ * other than a message that is lost.
+ */
+export function foldRepeats(picture: Picture): Picture {
+  const known = new Set<string>()
+  const series = new Map<string, { count: number }>()
+  const folded: { readonly event: PictureEvent; count: number }[] = []
+  for (const event of picture.events) {
+    const key = JSON.stringify([event.kind, lanesOf(event), textOf(event)])
+    if (!known.has(key) && !(event.kind === 'message' && isLost(event))) series.clear()
+    known.add(key)
+    const earlier = series.get(key)
+    const first = { event, count: 1 }
+    if (earlier !== undefined) earlier.count += 1
+    else folded.push(first)
+    if (event.kind === 'message') series.set(key, earlier ?? first)
+  }
+  const events = folded.map(({ event, count }) => (count > 1 ? { ...event, text: `${event.text} ×${count}` } : event))
+  return { ...picture, events }
+}
+
 /** The lanes that an event touches. */
 export function lanesOf(event: PictureEvent): readonly string[] {
   if (event.kind !== 'message') return [event.lane]
