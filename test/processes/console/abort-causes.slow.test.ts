@@ -36,7 +36,7 @@ test("the console shows the cause of each abort in the README's shop after one c
   await rows.nth(Object.keys(causes).length).waitFor()
   expect(await rows.locator('small').allTextContents()).toEqual(Object.values(causes).toReversed())
   expect((await rows.last().allInnerTexts()).join('')).toMatch(
-    /^[\d:]{8}\s+[\d,.]+\sms\s+orders\s+POST \S+\s+stock\s+Committed/,
+    /^[\d:]{8} UTC\s+[\d,.]+\sms\s+orders\s+POST \S+\s+stock\s+Committed/,
   )
   expect(await page.content()).not.toMatch(personalData)
 

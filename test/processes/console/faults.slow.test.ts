@@ -67,7 +67,7 @@ const faults: readonly Fault[] = [
       expect(await preparedIn('payments')).toBeGreaterThan(0)
     },
     problem: /The payments service is not running/,
-    action: /Start payments\.(?!.*retire).*Do not commit or roll back prepared transactions manually/,
+    action: /Start payments or its database\.(?!.*retire).*Do not commit or roll back prepared transactions manually/,
     async repair() {
       await shop.start('payments')
       await expect.poll(() => preparedIn('payments'), { interval: 500 }).toBe(0)
