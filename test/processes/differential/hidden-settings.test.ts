@@ -179,8 +179,10 @@ test('a join does not bring back a setting that a client has reset', async () =>
 })
 
 test("a route's query does not see the local setting of a parallel one", async () => {
-  const code = async () => (await Promise.all([pool.query(flagged), pool.query(read)]))[1].rows
-  expect(await route.inTransaction(code)).toEqual([{ seen: nothing }])
+  for (const first of [flagged, 'table report']) {
+    const code = async () => (await Promise.all([pool.query(first), pool.query(read)]))[1].rows
+    expect(await route.inTransaction(code), first).toEqual([{ seen: nothing }])
+  }
 })
 
 test.for([
