@@ -13,6 +13,13 @@ export interface RowChange extends Row {
   readonly change: 'added' | 'removed'
 }
 
+/** What the application's process has spent. */
+export interface Cost {
+  /** The round trips to its database. */
+  readonly roundTrips: number
+  readonly cpuMs: number
+}
+
 /** What one attempt at a step has returned and written. */
 export interface Attempt {
   /** One response for each piece of work. */
@@ -24,6 +31,8 @@ export interface Attempt {
   readonly errors: readonly string[]
   /** The number of its transactions that got as far as the forced abort. */
   readonly forcedAborts: number
+  /** Until its responses have arrived. */
+  readonly cost?: Cost
 }
 
 export interface StepResult extends Attempt {

@@ -31,6 +31,8 @@ export interface Task extends Plan {
 export interface CalledApplication {
   readonly url: string
   readonly api: unknown
+  /** Responds with the result of its `Meter`. */
+  readonly meterUrl: string
 }
 
 export async function loadScenario({ folder }: Plan): Promise<Scenario> {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { comesTrue, until } from '../../../infra/servers/until.ts'
 import { type Attempt, changedRows, type Row, type StepResult } from './comparison.ts'
+import { type Meter, measure } from './costs.ts'
 import type { Observer } from './databases.ts'
 import { countEntries } from './ledger.ts'
 import type { Task } from './plan.ts'
@@ -20,15 +21,17 @@ export class Recorder implements Steps {
   readonly #task: Task
   readonly #database: Observer
   readonly #transactions: Transactions
+  readonly #meter: Meter
   readonly #wrapsSteps: boolean
   /** The rows after the latest attempt. A write that comes even later counts for the next one. */
   #rows: readonly Row[] | undefined
 
   /** @param wrapsSteps - False if the application calls `transact` itself. */
-  constructor(task: Task, database: Observer, transactions: Transactions, wrapsSteps: boolean) {
+  constructor(task: Task, database: Observer, transactions: Transactions, meter: Meter, wrapsSteps: boolean) {
     this.#task = task
     this.#database = database
     this.#transactions = transactions
+    this.#meter = meter
     this.#wrapsSteps = wrapsSteps
   }
 
@@ -89,7 +92,7 @@ export class Recorder implements Steps {
     const transactions = this.#transactions
     const entriesBefore = await countEntries(ledger, run)
     transactions.beginAttempt()
-    const ends = await runWorks()
+    const [ends, cost] = await measure(this.#meter, runWorks)
     const responses = ends.map(toResponse)
     if (options.until !== undefined && ends.every(({ status }) => status === 'fulfilled'))
       await comesTrue(options.until, backgroundMs)
@@ -98,7 +101,8 @@ export class Recorder implements Steps {
     this.#rows = await this.#settledRows()
     const ledgerEntries = (await countEntries(ledger, run)) - entriesBefore
     const { errors, forcedAborts } = transactions
-    return { ends, attempt: { responses, rows: changedRows(before, this.#rows), ledgerEntries, errors, forcedAborts } }
+    const rows = changedRows(before, this.#rows)
+    return { ends, attempt: { responses, rows, ledgerEntries, errors, forcedAborts, cost } }
   }
 
   /** Applications go on writing after they have responded, and do not report when they have finished. */

@@ -5,8 +5,11 @@ import type { AddressInfo } from 'node:net'
 import type { Pool } from 'pg'
 import type * as Verdict from 'verdict'
 import type * as VerdictPostgres from 'verdict/postgres'
+import type { Cost } from './comparison.ts'
+import { type Meter, startMeter } from './costs.ts'
 import { observe } from './databases.ts'
 import { installed } from './installed.ts'
+import { jsonClient, listen } from './json-api.ts'
 import { addEntry } from './ledger.ts'
 import { type CalledApplication, loadScenario, resultsFile, type Task } from './plan.ts'
 import { Recorder } from './recorder.ts'
@@ -18,6 +21,7 @@ const settings = { lockTimeoutMs: 10_000 }
 
 const task = JSON.parse(process.argv[2] ?? '') as Task
 const { run, databaseUrl, ledger, called } = task
+const meter = startMeter(databaseUrl)
 const scenario = await loadScenario(task)
 const { application } = scenario
 const transactions = new Transactions(() => addEntry(ledger, run))
@@ -40,7 +44,10 @@ async function serve(): Promise<void> {
   const { database, http, api } = await startApplication()
   if (http === undefined) throw new Error('An application without an HTTP server cannot be the called service.')
   await startService({ name: calledName, database, http, routes: ['* /*'], callers: [run], settings })
-  const served: CalledApplication = { url: `http://127.0.0.1:${(http.address() as AddressInfo).port}`, api }
+  const reporter = await listen()
+  reporter.http.on('request', (_, response) => void meter().then((cost) => response.end(JSON.stringify(cost))))
+  const url = `http://127.0.0.1:${(http.address() as AddressInfo).port}`
+  const served: CalledApplication = { url, api, meterUrl: reporter.url }
   console.log(`serving ${JSON.stringify(served)}`)
 }
 
@@ -58,7 +65,8 @@ async function startCaller(): Promise<unknown> {
 async function play(): Promise<void> {
   const api = await startCaller()
   const wrapsSteps = called !== undefined || !application.wrapsRequests
-  const recorder = new Recorder(task, await observe(databaseUrl), transactions, wrapsSteps)
+  const meterOfApplication: Meter = called ? () => jsonClient(called.meterUrl, {}).get<Cost>('') : meter
+  const recorder = new Recorder(task, await observe(databaseUrl), transactions, meterOfApplication, wrapsSteps)
   process.on('exit', () => writeFileSync(resultsFile(task, run), JSON.stringify(recorder.results, null, 1)))
   await scenario.play(recorder, api)
   await transactions.service?.stop()

@@ -1,9 +1,10 @@
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { mysqlPrograms } from '../../../infra/servers/mysql.ts'
 import { Process } from '../../../infra/servers/process.ts'
 import { findDifferences, findUnexpectedEnds, type Run, type StepResult } from './comparison.ts'
+import { describeCosts } from './costs.ts'
 import { createProject } from './installation.ts'
 import { tarballVariable } from './pack-once.ts'
 import { loadScenario, type Plan, resultsFile, type Variant } from './plan.ts'
@@ -70,6 +71,15 @@ export async function testApplication(folder: string, variant: Variant): Promise
   test('a forced abort leaves nothing, and the repeated step has the same response and rows', () => {
     expect(stepsOf('aborted').filter(({ writes, aborted }) => writes && aborted === undefined)).toEqual([])
     expectNone(findDifferences(stepsOf('plain'), stepsOf('aborted'), scenario))
+  })
+
+  test('the round trips and the CPU time of the steps are measured', () => {
+    const table = describeCosts(stepsOf('plain'), stepsOf('joined'))
+    writeFileSync(join(plan.output, 'costs.txt'), `${table}\n`)
+    process.stdout.write(`\n${basename(plan.output)}\n${table}\n`)
+    const unmeasured = stepsOf('joined').filter(({ rows, cost }) => rows.length > 0 && !cost?.cpuMs)
+    expect(unmeasured).toEqual([])
+    expect(table, 'a writing step has no round trip').not.toMatch(/NaN|Infinity/)
   })
 
   test('writes overlap, and some of them abort while others commit', () => {
