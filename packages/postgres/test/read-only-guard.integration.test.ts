@@ -48,6 +48,11 @@ test('functions of a query are found, and similar text does no harm', () => {
   ).toEqual(['pg_notify', 'My F'])
 })
 
+test('a relational query of Drizzle calls no function that needs a look-up', () => {
+  const tags = "select coalesce(json_agg(json_build_array(tag.name)), '[]'::json) as data from tag"
+  expect(functionsIn(`select post.id, tags.data from post left join lateral (${tags}) tags on true`)).toEqual([])
+})
+
 test('a file in a literal is scanned once', () => {
   expect(functionsIn(`select store('${'a'.repeat(200_000)}')`)).toEqual(['store'])
 })

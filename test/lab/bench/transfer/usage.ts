@@ -40,7 +40,8 @@ nats-server). --rows chooses some of them. Two run at a time: each row beside th
 The optional row restate runs the saga on three nodes of Restate. It checks before and after the orders that the log is on two of three nodes, and that a second
 node applies it. It needs Linux and root, and its CPU time is in the column replicas.
 The row baseline has Verdict's SQL, messages and flushes without any safety, and the optional row control is a second copy of verdict.
-Its defaults are --rows saga,server,servers --starts 1 --rounds 24 --seconds 0.5 --warm-up 14000. With --contended 1, all orders are for one item.
+Its defaults are --rows saga,server,servers --starts 1 --rounds 24 --seconds 0.5 --warm-up 14000. With --contended 1, all orders are for one item,
+and the lines units and parts store its stock as a row for each unit, and in the counter of examples/counter.
 --http --counts prints the NATS messages of an order with one in flight: those between replicas, and the others by their kind of subject. It takes
 --before, --rows verdict,single and --transfers, which is the number of counted orders. Batches to a follower save messages only if orders are less than 25 ms apart.
 --counts alone counts the work of a transfer with the default options and one in flight: NATS messages, and each process's allocated kB, promises and timers.
