@@ -48,8 +48,8 @@ const writes: readonly Kind[] = [
 ]
 
 /**
- * The only constructs for which Verdict may refuse a program or warn about it. Without this list, refusing everything
- * would pass the test. Keep each entry as narrow as the manual's description of it.
+ * The only constructs for which Verdict may refuse a program. Without this list, refusing everything would pass the
+ * test. Keep each entry as narrow as the manual's description of it.
  */
 const constructs: Readonly<Record<string, Construct>> = {
   'a write or a transaction through the pool inside a transaction that has sent a statement': (site) =>
@@ -245,10 +245,7 @@ const constructs: Readonly<Record<string, Construct>> = {
     needsLockedRead,
 }
 
-/**
- * Returns the name of a construct in the program that allows a refusal or a warning, or undefined if the program must
- * run without either.
- */
+/** Returns the name of a construct in the program that allows a refusal, or undefined if it has none. */
 export function allowedDifference(program: Program, traits: Traits): string | undefined {
   const sites = sitesIn(program)
   return Object.entries(constructs).find(([, matches]) => sites.some((site) => matches(site, program, traits)))?.[0]

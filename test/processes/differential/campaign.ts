@@ -47,10 +47,7 @@ const maxHangs = 3
 /** After this time the shrinker reports the smallest program that it has found. */
 const shrinkMs = 15_000
 
-/**
- * Generates and checks programs. Only one campaign may run in a process at a time, because warnings do not identify
- * their source.
- */
+/** Generates and checks programs. */
 export async function runCampaign(campaign: Campaign): Promise<Report> {
   const { server, library, examples, onProgram } = campaign
   const open = librariesOf(server.name)[library]

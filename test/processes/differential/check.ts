@@ -8,7 +8,7 @@ import { cellKinds, contains, everyStep, isRace, type Program } from './programs
 import type { BranchRun, Ending, Observation, RaceRun, Subject } from './subject.ts'
 
 /** The findings that pass. `aborted` means that a program which aborts itself has left no trace. */
-export const passes = ['equal', 'aborted', 'refused', 'warned'] as const
+export const passes = ['equal', 'aborted', 'refused'] as const
 
 /** The findings that nothing excuses: not even an earlier release that had them too. */
 export const inexcusable = ['not atomic', 'trace after an abort', 'unexpected error', 'hang'] as const
@@ -21,14 +21,11 @@ export type Finding =
   | 'overdraft'
   | 'overdraft on the pool too'
   | 'needless refusal'
-  | 'needless warning'
 
 export interface CheckResult {
   readonly finding: Finding
   /** What a reader needs to understand the finding. */
   readonly detail?: string
-  /** The warnings that `checkResultOnly` has ignored. */
-  readonly warnings?: readonly string[]
 }
 
 /** How often a program is run if the machine may have been too slow for it. */
@@ -43,7 +40,7 @@ const shortBudgetMs = 1_000
  * - It must also have the results and effects of some serial run on a plain pool.
  * - An aborted or refused program must leave nothing but what it wrote `outside`.
  * - Of two racing withdrawals, exactly one must take the money if any transaction commits.
- * - Verdict may refuse a program or warn about it only for a construct in `allowed-differences.ts`.
+ * - Verdict may refuse a program only for a construct in `allowed-differences.ts`.
  */
 export async function checkProgram(subject: Subject, program: Program): Promise<CheckResult> {
   const budgetMs = budgetOf(subject, program)
@@ -53,32 +50,31 @@ export async function checkProgram(subject: Subject, program: Program): Promise<
     // On a busy machine any statement can take as long as the lock timeout, which Verdict may then report.
     const wasSlow = performance.now() - startMs > lockTimeoutMs / 2
     const checkResult = await ('endings' in run ? checkRace(subject, program, run) : checkRun(subject, program, run))
-    const isNeedless = checkResult.finding === 'needless refusal' || checkResult.finding === 'needless warning'
-    if (!isNeedless || !wasSlow || attempt === maxAttempts) return checkResult
+    if (checkResult.finding !== 'needless refusal' || !wasSlow || attempt === maxAttempts) return checkResult
   }
 }
 
 /**
- * Like `checkProgram`, but without excuses: warnings are ignored, and every refusal is reported as `refused`. A race
- * that one transaction has lost is a `conflict`. The calls that layers have seen do not count as results.
+ * Like `checkProgram`, but without excuses: every refusal is reported as `refused`. A race that one transaction has
+ * lost is a `conflict`. The calls that layers have seen do not count as results.
  */
 export async function checkResultOnly(subject: Subject, program: Program): Promise<CheckResult> {
   if (isRace(program)) {
     const run = await subject.raceInBranches(program)
-    const result = await checkRace(subject, program, { ...run, warnings: [] })
+    const result = await checkRace(subject, program, run)
     const loser = run.endings.find(({ outcome }) => outcome !== 'committed')
     return result.finding === 'equal' && loser
       ? { finding: 'conflict', detail: String(loser.error) }
-      : unexcused(result, run.warnings)
+      : unexcused(result)
   }
   const run = await subject.runInBranch(program, budgetOf(subject, program))
   const runOnPool: Subject['runOnPool'] = async (...call) => ({ ...(await subject.runOnPool(...call)), layerCalls: [] })
-  const result = await checkRun({ ...subject, runOnPool }, program, { ...run, warnings: [], layerCalls: [] })
-  return unexcused(result, run.warnings)
+  const result = await checkRun({ ...subject, runOnPool }, program, { ...run, layerCalls: [] })
+  return unexcused(result)
 }
 
-function unexcused(result: CheckResult, warnings: readonly string[]): CheckResult {
-  return { ...result, warnings, finding: result.finding === 'needless refusal' ? 'refused' : result.finding }
+function unexcused(result: CheckResult): CheckResult {
+  return { ...result, finding: result.finding === 'needless refusal' ? 'refused' : result.finding }
 }
 
 function budgetOf({ traits }: Subject, program: Program): number | undefined {
@@ -86,7 +82,7 @@ function budgetOf({ traits }: Subject, program: Program): number | undefined {
 }
 
 async function checkRun(subject: Subject, program: Program, run: BranchRun): Promise<CheckResult> {
-  const { outcome, error, warnings } = run
+  const { outcome, error } = run
   if (outcome !== 'committed') {
     if (!isAbort(error)) return { finding: 'unexpected error', detail: String(error) }
     const audits = everyStep(program.strands.flat()).filter(({ kind, id }) => kind === 'audit' && id in run.results)
@@ -100,16 +96,16 @@ async function checkRun(subject: Subject, program: Program, run: BranchRun): Pro
     return { finding: 'not atomic', detail: 'The transaction was committed although the program aborts it.' }
   } else {
     const broken = findBrokenAtomicity(program, [run.results], run.effects)
-    if (broken !== undefined) return { finding: 'not atomic', detail: [broken, ...warnings].join('\n    ') }
+    if (broken !== undefined) return { finding: 'not atomic', detail: broken }
     const detail = await compareWithPool(subject, program, run)
     if (detail !== undefined) return { finding: 'wrong result', detail }
   }
 
-  return checkReports(subject, program, run, warnings)
+  return checkRefusal(subject, program, run)
 }
 
 async function checkRace(subject: Subject, program: Program, run: RaceRun): Promise<CheckResult> {
-  const { endings, warnings, effects } = run
+  const { endings, effects } = run
   const refusals = endings.filter(({ outcome }) => outcome !== 'committed')
   const unexpected = refusals.find(({ error }) => !isAbort(error))
   if (unexpected) return { finding: 'unexpected error', detail: String(unexpected.error) }
@@ -132,7 +128,7 @@ async function checkRace(subject: Subject, program: Program, run: RaceRun): Prom
 
   // On a pool, too, one of the two may lose a conflict.
   const refusal = refusals.find(({ error }) => possible.length === 0 || !isConflict(error))
-  return checkReports(subject, program, refusal ?? { outcome: 'committed', error: undefined }, warnings)
+  return checkRefusal(subject, program, refusal ?? { outcome: 'committed', error: undefined })
 }
 
 function isAbort(error: unknown): boolean {
@@ -144,16 +140,10 @@ function isConflict(error: unknown): boolean {
   return code === reasonCodes.notSerializable || code === reasonCodes.deadlock || code === reasonCodes.lockTimeout
 }
 
-/** Checks that a refusal or a warning has a reason. */
-function checkReports(
-  subject: Subject,
-  program: Program,
-  { outcome, error }: Ending,
-  warnings: readonly string[],
-): CheckResult {
+/** Checks that a refusal has a reason. */
+function checkRefusal(subject: Subject, program: Program, { outcome, error }: Ending): CheckResult {
   const allowed = allowedDifference(program, subject.traits)
   if (outcome === 'refused') return { finding: allowed ? 'refused' : 'needless refusal', detail: String(error) }
-  if (warnings.length > 0) return { finding: allowed ? 'warned' : 'needless warning', detail: warnings.join(' ') }
   return { finding: outcome === 'committed' ? 'equal' : 'aborted' }
 }
 

@@ -73,7 +73,6 @@ export interface Library {
 }
 
 interface JoinOptions {
-  readonly strict?: true
   readonly capacity: number
   readonly statementSavepoints?: true
 }

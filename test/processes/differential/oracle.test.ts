@@ -25,7 +25,7 @@ const abort = { code: 'transaction-aborted', reason: { code: 'not-serializable' 
 
 /** A subject whose pool reads another value than its branch, and whose unguarded race would not overdraw. */
 function subjectOf(run: Partial<BranchRun & RaceRun>): Subject {
-  const seen = { results: {}, effects: [], layerCalls: [], warnings: [], completed: [], ignoredErrors: [], endings: [] }
+  const seen = { results: {}, effects: [], layerCalls: [], completed: [], ignoredErrors: [], endings: [] }
   const { endings, ...ofBranch } = { ...seen, outcome: 'committed' as const, error: undefined, ...run }
   return {
     traits,
@@ -38,17 +38,15 @@ function subjectOf(run: Partial<BranchRun & RaceRun>): Subject {
   }
 }
 
-describe('a warning', () => {
+describe('a construct that allows a refusal', () => {
   const text =
     'local, pool at read-committed, two-phase: note add0 transaction(setLocal.statement(lookup pool(lookup)))'
-  const warning = 'Two clients sent the same query'
   const check = async (run: Partial<BranchRun>): Promise<Finding> =>
-    (await checkProgram(subjectOf({ warnings: [warning], ...run }), parse(text))).finding
+    (await checkProgram(subjectOf(run), parse(text))).finding
   const whole = ['call 0', 'cell 0 = 3', 'note 1']
 
   test('does not excuse a value that was read', async () => {
     expect(await check({ effects: whole })).toBe('wrong result')
-    expect(await check({ effects: whole, warnings: [] })).toBe('wrong result')
   })
 
   test.each([
@@ -77,7 +75,7 @@ describe('a warning', () => {
   })
 
   test('does not excuse the commit of a program that aborts', async () => {
-    const subject = subjectOf({ warnings: [warning], effects: whole })
+    const subject = subjectOf({ effects: whole })
     expect(await checkProgram(subject, { ...parse(text), aborts: true })).toMatchObject({ finding: 'not atomic' })
   })
 })
@@ -124,31 +122,28 @@ test.each<[string, Finding]>([
   expect(await checkProgram(subjectOf({ outcome: 'refused', error: abort }), parse(text))).toMatchObject({ finding })
 })
 
-test('a warning excuses neither a wrong value nor a dropped afterCommit callback', async () => {
+test('a dropped or repeated afterCommit callback is not atomic', async () => {
   const program = parse('local, pool at read-committed: call notify | manual(throw)')
-  const warnings = ['afterCommit was called while a transaction was open. Verdict drops the callback.']
   const check = async (effects: string[]): Promise<Finding> =>
-    (await checkProgram(subjectOf({ results: { 3: 'thrown' }, effects, warnings }), program)).finding
+    (await checkProgram(subjectOf({ results: { 3: 'thrown' }, effects }), program)).finding
   expect(await check(['call 1', 'notify 2'])).toBe('wrong result')
   for (const effects of [['call 1'], [], ['call 1', 'notify 2', 'notify 2']])
     expect(await check(effects)).toBe('not atomic')
 })
 
-describe('a warning in a race', () => {
+describe('the check of a race', () => {
   const program = parse(
     'local, pool at serializable, branch at read-committed, two-phase: note client(defaults.serializable(own(withdraw.statement)))',
   )
-  const warnings = ['Code has set the isolation level of its session']
   const won = { outcome: 'committed', error: undefined, results: {} } as const
   const lost = { outcome: 'refused', error: abort, results: {} } as const
-  const check = async (endings: RaceRun['endings'], effects: string[], given = warnings): Promise<Finding> =>
-    (await checkProgram(subjectOf({ endings, effects, warnings: given }), program)).finding
+  const check = async (endings: RaceRun['endings'], effects: string[]): Promise<Finding> =>
+    (await checkProgram(subjectOf({ endings, effects }), program)).finding
   const ofFirst = ['ledger 0 = -30', 'note 1', 'call 0']
   const ofSecond = ['ledger 1 = -30', 'note 1', 'call 0']
 
   test('does not excuse an overdraft', async () => {
     expect(await check([won, won], [...ofFirst, ...ofSecond])).toBe('overdraft')
-    expect(await check([won, won], [...ofFirst, ...ofSecond], [])).toBe('overdraft')
   })
 
   test.each(['note 1', 'call 0'])('excuses neither a missing nor a surplus "%s"', async (effect) => {
@@ -180,7 +175,7 @@ describe('the comparison with the previous release', () => {
     const check: Runner['check'] = async ({ program }) => {
       const isControl = program.strands.flat().length === 1
       const finding = isControl ? 'equal' : findings.length > 1 ? findings.shift() : findings[0]
-      return { finding: finding ?? 'equal', warnings: ['A query waited too long'], traits }
+      return { finding: finding ?? 'equal', traits }
     }
     return { version, server: 'postgres', check } as Runner
   }

@@ -44,13 +44,7 @@ export async function diagnose(
   const result = await candidate.check(program)
   const grade = gradeOf(result, program)
   if (grade === grades.right) return 'right'
-  const wasBetter = async (variant: Program): Promise<boolean> => {
-    const before = await release.check(variant)
-    // The release told the user to treat its warning as a bug.
-    if (result.finding === 'refused' && before.warnings?.some((warning) => result.detail?.includes(warning)))
-      return false
-    return gradeOf(before, variant) > grade
-  }
+  const wasBetter = async (variant: Program): Promise<boolean> => gradeOf(await release.check(variant), variant) > grade
   if (!(await wasBetter(program))) return 'never right'
   if (!(await holdsForAll(timingsOf(program), wasBetter))) return 'unsteady'
   // A statement that misses the branch looks right as long as its transaction commits.

@@ -1,4 +1,4 @@
-// Gives the oracle invented results, with and without a warning.
+// Gives the oracle invented results.
 import { describe, expect, test } from 'vitest'
 import { compare, type Failure, type Finding, isWorse, type Observation, passes, type TransactionRun } from './check.ts'
 
@@ -16,20 +16,17 @@ const unexpectedErrors: readonly Failure[] = [
   { reasonCode: 'resource-refused', message: 'savepoint "s" does not exist' },
 ]
 
-describe.for([
-  [0, 'silent'],
-  [1, 'warned'],
-] as const)('with %i warnings', ([warnings, ofOtherSettings]) => {
+describe('the comparison with a pool', () => {
   const findingOf = (run: Partial<TransactionRun>): Finding =>
-    compare(onPool, { ...onPool, failure: undefined, warnings, ...run })
+    compare(onPool, { ...onPool, failure: undefined, ...run })
 
   test('the same result is equal, in any order of the rows', () => {
     expect(findingOf({ rows: [settingRow, logRow] })).toBe('equal')
   })
 
-  test(`other settings in a read or a row are ${ofOtherSettings}`, () => {
-    expect(findingOf({ reads: ['a', 'a'] })).toBe(ofOtherSettings)
-    expect(findingOf({ rows: [{ ...logRow, seen: 'b' }, settingRow] })).toBe(ofOtherSettings)
+  test('other settings in a read or a row fail', () => {
+    expect(findingOf({ reads: ['a', 'a'] })).toBe('other settings')
+    expect(findingOf({ rows: [{ ...logRow, seen: 'b' }, settingRow] })).toBe('other settings')
   })
 
   test.for([
@@ -59,7 +56,7 @@ describe.for([
 })
 
 test('a finding that fails is worse than each that passes', () => {
-  for (const now of ['silent', 'not atomic', 'trace after an abort', 'hang', 'unexpected error'] as const)
+  for (const now of ['other settings', 'not atomic', 'trace after an abort', 'hang', 'unexpected error'] as const)
     for (const before of passes) expect([isWorse(now, before), isWorse(before, now)]).toEqual([true, false])
-  expect([isWorse('refused', 'equal'), isWorse('warned', 'refused')]).toEqual([true, true])
+  expect(isWorse('refused', 'equal')).toBe(true)
 })

@@ -17,16 +17,15 @@ export interface Failure {
 /** A run in a transaction. */
 export interface TransactionRun extends Observation {
   readonly failure: Failure | undefined
-  readonly warnings: number
 }
 
-/** The findings that pass, from the best. `warned` means that other settings were seen than on the pool. */
-export const passes = ['equal', 'refused', 'warned'] as const
+/** The findings that pass, from the best. */
+export const passes = ['equal', 'refused'] as const
 
-/** `silent` is like `warned`, but without a warning. `not atomic` means that a row is missing or surplus. */
+/** `other settings` were seen than on the pool. `not atomic` means that a row is missing or surplus. */
 export type Finding =
   | (typeof passes)[number]
-  | 'silent'
+  | 'other settings'
   | 'not atomic'
   | 'missing or surplus read'
   | 'trace after an abort'
@@ -47,13 +46,12 @@ export function format({ reads, rows }: Observation): string {
   return [...reads, ...rows.map(({ table, seen }) => `wrote ${table} ${seen}`).sort()].join(' | ')
 }
 
-/** A warning excuses only the settings that a statement has seen. */
+/** Compares a run in a transaction with the same program's run on a pool. */
 export function compare(onPool: Observation, run: TransactionRun): Finding {
   if (run.failure !== undefined) return run.rows.length > 0 ? 'trace after an abort' : findingOf(run.failure)
   if (tablesOf(run) !== tablesOf(onPool)) return 'not atomic'
   if (run.reads.length !== onPool.reads.length) return 'missing or surplus read'
-  if (format(run) === format(onPool)) return 'equal'
-  return run.warnings > 0 ? 'warned' : 'silent'
+  return format(run) === format(onPool) ? 'equal' : 'other settings'
 }
 
 /** Whether a program does worse now than it did on a release. All findings that do not pass are equally bad. */

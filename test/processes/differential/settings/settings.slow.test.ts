@@ -28,9 +28,8 @@ function withProgram(result: Result): object {
   return { ...result, library, steps: steps.map(({ client, text }) => `${client}: ${text}`).join(' | ') }
 }
 
-/** A refusal may replace a warning, which told the user to change the program. */
 function hasRegressed(now: Result, before: Result | undefined): boolean {
-  return isWorse(now.finding, before?.finding) && !(now.finding === 'refused' && before?.warnings)
+  return isWorse(now.finding, before?.finding)
 }
 
 let results: readonly Result[]
@@ -38,15 +37,9 @@ beforeAll(async () => {
   results = await runOn('sources')
 }, timeoutMs)
 
-test('each program is atomic, and no client uses the settings of another one without an abort or a warning', () => {
+test('each program is atomic, and no client uses the settings of another one without an abort', () => {
   const failures = results.filter(({ finding }) => !passes.some((pass) => pass === finding))
   expect(failures.map(withProgram)).toEqual([])
-})
-
-test('only the setting of a trigger can reach another client with just a warning', () => {
-  const isUnexplained = ({ finding, seed }: Result): boolean =>
-    finding === 'warned' && !generate(seed).steps.some(({ text }) => text.includes('insert into setting'))
-  expect(results.filter(isUnexplained).map(withProgram)).toEqual([])
 })
 
 test.skipIf(!hasCommit(previousCommit))(

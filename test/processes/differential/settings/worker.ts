@@ -1,7 +1,6 @@
 // Runs a range of seeds on a plain pool and under `startService`, and prints a line of JSON for each seed. This file
 // also runs on the last release.
 
-import { subscribe } from 'node:diagnostics_channel'
 import { follow, postgres, postgresJs } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
@@ -17,7 +16,6 @@ export interface Result {
   readonly expected: string
   readonly actual: string
   readonly failure: Failure | undefined
-  readonly warnings: number
 }
 
 interface Client {
@@ -53,7 +51,7 @@ const admins = { pg: root, 'postgres.js': createSql(otherUrl) }
 for (const admin of Object.values(admins)) await admin.unsafe(schema)
 
 const pool = new pg.Pool({ connectionString: server.url })
-const database = postgres({ connectionString: otherUrl, strict: true, db: postgresJs(createSql) })
+const database = postgres({ connectionString: otherUrl, db: postgresJs(createSql) })
 const sql = follow(database)
 const verdict = await startInProcess()
 const options = { world: verdict.world, settings: { lockTimeoutMs: 60 }, signals: [], onEvent() {} }
@@ -104,11 +102,7 @@ async function takeRows({ library }: Program): Promise<Observation['rows']> {
     table log union all table deferring union all table setting`
 }
 
-let warnings = 0
-subscribe('verdict:pool-difference', () => void warnings++)
-
 async function runInTransaction(program: Program, budgetMs: number): Promise<TransactionRun> {
-  warnings = 0
   const run = (): Promise<string[]> => interpret(program)
   const limits = { wait: 'applied', budgetMs } as const
   const ending = await (program.library === 'pg'
@@ -119,7 +113,7 @@ async function runInTransaction(program: Program, budgetMs: number): Promise<Tra
     (error: unknown) => ({ reads: [], failure: failureOf(error) }),
   )
   await verdict.idle()
-  return { ...ending, rows: await takeRows(program), warnings }
+  return { ...ending, rows: await takeRows(program) }
 }
 
 function failureOf(error: unknown): Failure {
@@ -139,7 +133,6 @@ async function check(seed: number): Promise<Result> {
     expected: format(onPool),
     actual: format(run),
     failure: run.failure,
-    warnings: run.warnings,
   }
 }
 
