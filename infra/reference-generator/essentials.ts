@@ -28,11 +28,11 @@ export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
 
 const addressOptions = ['host', 'port', 'user', 'password', 'database', 'ssl']
 
-/** Options that have no row, because the text of their page explains them, or they have no effect. */
+/** Options that have no row, because the text of their page explains them. */
 export const omittedOptions: Readonly<Record<string, readonly string[]>> = {
   ServiceOptions: ['servers', 'credentials', 'tls', 'group', 'namespace'],
-  PostgresOptions: [...addressOptions, 'strict'],
-  MysqlOptions: [...addressOptions, 'strict', 'db', 'pool', 'idleSessionMs', 'durability', 'others'],
+  PostgresOptions: addressOptions,
+  MysqlOptions: [...addressOptions, 'db', 'pool', 'idleSessionMs', 'durability', 'others'],
   InProcessOptions: ['group', 'namespace'],
   CrashTest: ['standIns', 'owner', 'caller', 'metadata', 'accept'],
 }

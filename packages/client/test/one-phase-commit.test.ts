@@ -195,7 +195,6 @@ describe('a transaction of one branch', () => {
 })
 
 describe('a deferred call of a participant that takes part alone', () => {
-  const knowing = () => ({ kind: 'value', value: value('done'), takesLastCall: true }) as const
   const payLater = (verdict: Client, options = {}) =>
     verdict.transaction(async (tx) => {
       tx.after<Payments>('payments').audit()
@@ -204,25 +203,16 @@ describe('a deferred call of a participant that takes part alone', () => {
 
   test('is sent with the commit request, and costs no message', async () => {
     const peers = new ScriptedPeers()
-    peers.participant('payments', knowing)
+    peers.participant('payments')
     const { receipt } = await peers.run((verdict) => payLater(verdict))
     expect(peers.calls.map(({ call }) => call.operation)).toEqual(['debit'])
     expect(peers.alones).toMatchObject([{ alone: { list: [{ calls: 2 }], lastCall: { name: '(defer)' } } }])
     expect(receipt.cost).toMatchObject({ messages: 4, hops: 2 })
   })
 
-  test('is sent before it to an instance without takesLastCall, which would drop it', async () => {
-    const peers = new ScriptedPeers()
-    peers.participant('payments')
-    await peers.run((verdict) => payLater(verdict))
-    expect(peers.calls.map(({ call }) => call.operation)).toEqual(['debit', '(defer)'])
-    expect(peers.alones).toMatchObject([{ alone: { list: [{ calls: 2 }] } }])
-    expect(peers.alones[0]?.alone).not.toHaveProperty('lastCall')
-  })
-
   test('is sent before the commit under a kept id, which the group decides', async () => {
     const peers = new ScriptedPeers()
-    peers.participant('payments', knowing)
+    peers.participant('payments')
     await peers.run((verdict) => payLater(verdict, { id: verdict.newId() }))
     expect(peers.calls.map(({ call }) => call.operation)).toEqual(['debit', '(defer)'])
     expect(peers.commits).toMatchObject([{ list: [{ calls: 2 }] }])
@@ -230,8 +220,8 @@ describe('a deferred call of a participant that takes part alone', () => {
 
   test('is sent before it if code that was not awaited has called another participant meanwhile', async () => {
     const peers = new ScriptedPeers()
-    peers.participant('payments', knowing)
-    peers.participant('inventory', knowing)
+    peers.participant('payments')
+    peers.participant('inventory')
     await peers.run((verdict) =>
       verdict.transaction(async (tx) => {
         tx.after<Payments>('payments').audit()
@@ -246,7 +236,7 @@ describe('a deferred call of a participant that takes part alone', () => {
 
   test('is not stored once the budget is spent', async () => {
     const peers = new ScriptedPeers()
-    peers.participant('payments', knowing)
+    peers.participant('payments')
     peers.onAlone = ({ lastCall }) => (lastCall ? { kind: 'busy' } : { kind: 'aborted', reason: insufficient })
     const error = await peers.runToError((verdict) => payLater(verdict, { budgetMs: 2_000 }))
     expect(error).toBeInstanceOf(TransactionAborted)

@@ -276,7 +276,7 @@ describe.each([
         (options: MysqlJoinOptions) => mysql(pool, options),
       ]
       for (const make of forms) {
-        for (const options of [{}, { capacity: 2 }, { strict: true }, { allowRepeatableRead: false }] as const)
+        for (const options of [{}, { capacity: 2 }, { allowRepeatableRead: false }] as const)
           await expect(start(make(options))).rejects.toThrow(/needs READ COMMITTED.*allowRepeatableRead: true/)
         await start(make({ allowRepeatableRead: true }))
       }

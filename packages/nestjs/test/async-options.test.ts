@@ -104,14 +104,14 @@ test.each<readonly [string, object]>([
 
 test.each(
   Object.entries({
-    forRoot: () => VerdictModule.forRoot({ owner: name, participant: memoryResource() } as never),
-    'forRoot, beside name': () => VerdictModule.forRoot({ name, owner: name } as never),
+    forRoot: () => VerdictModule.forRoot({ name, owner: name } as never),
     forRootAsync: () => VerdictModule.forRootAsync({ owner: name, ...participant } as never),
-    'the result of the factory': () => VerdictModule.forRootAsync({ useFactory: () => ({ owner: name }) as never }),
+    'the result of the factory': () =>
+      VerdictModule.forRootAsync({ useFactory: () => ({ name, owner: name }) as never }),
   }),
-)('owner in %s fails the start with a message that points to name and the changelog', async (_, register) => {
+)('an unknown option in %s fails the start with a message that names it', async (_, register) => {
   const start = async () => startApplication({ imports: [register()] })
-  await expect(start()).rejects.toThrow(/no option owner\. It takes name .* CHANGELOG\.md/)
+  await expect(start()).rejects.toThrow(/\bowner\b/)
 })
 
 test('options that depend on a request-scoped provider fail the start', async () => {

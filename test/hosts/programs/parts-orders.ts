@@ -8,7 +8,7 @@ import { postgres } from 'verdict/postgres'
 
 const stock = 'http://stock.invalid'
 const pool = new pg.Pool({ connectionString: process.env['DATABASE_URL'] })
-const serving = await defineParticipant({ name: 'orders', resource: postgres(pool, { strict: true }) }).serve()
+const serving = await defineParticipant({ name: 'orders', resource: postgres(pool) }).serve()
 joinHttp({ stock })
 const verdict = await connect({ owner: 'orders' })
 

@@ -12,7 +12,7 @@ app.post('/reservations/:id', async (request, response) => {
   response.sendStatus(201)
 })
 
-const resource = postgres(pool, { strict: true })
+const resource = postgres(pool)
 const http = { server: app, routes: ['POST /reservations/:id'] }
 const serving = await defineParticipant({ name: 'stock', resource, http, callers: ['orders'] }).serve()
 process.once('SIGTERM', () => void serving[Symbol.asyncDispose]().then(() => process.exit()))

@@ -83,7 +83,7 @@ export function openPg(connectionString: string): Driver {
 }
 
 export function openPostgresJs(connectionString: string, inBranch: InBranch): Driver {
-  const database = postgres({ connectionString, strict: true, db: postgresJs(createSql) })
+  const database = postgres({ connectionString, db: postgresJs(createSql) })
   const client = createSql(connectionString)
   const sql = follow(database, client)
   const query = <Row extends object>(text: string, ...values: Value[]): Promise<readonly Row[]> =>

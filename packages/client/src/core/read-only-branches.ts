@@ -107,7 +107,7 @@ export function branchesWantingOutcome(
 
 /**
  * Returns the branch whose last call can be sent with the commit request, which saves a round trip. It must be the only
- * branch and commit in one phase, and its instance must support this (rule R9).
+ * branch, have answered a call, and commit in one phase (rule R9).
  */
 export function branchForLastCall(
   id: TransactionId,
@@ -116,5 +116,5 @@ export function branchForLastCall(
 ): OpenedBranch | undefined {
   const [only, ...others] = byParticipant.values()
   if (only === undefined || others.length > 0 || whyAlwaysLogged(id, hasLogOperations) !== undefined) return undefined
-  return only.takesLastCall && only.sent < maxCallsPerBranch ? only : undefined
+  return only.answered > 0 && only.sent < maxCallsPerBranch ? only : undefined
 }

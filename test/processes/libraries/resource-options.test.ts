@@ -3,7 +3,6 @@ import { postgres } from '@verdict/postgres'
 import { createPool } from 'mysql2'
 import pg from 'pg'
 import { expect, test } from 'vitest'
-import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 
 // No resource is started, so nothing connects.
 const forms: Readonly<Record<string, (options: object) => unknown>> = {
@@ -13,11 +12,8 @@ const forms: Readonly<Record<string, (options: object) => unknown>> = {
   'mysql(pool, options)': (options) => mysql(createPool({}), options),
 }
 
-test.each(Object.entries(forms))('%s accepts strict: true, and refuses strict: false with the remedies', (_, make) => {
-  using warnings = collectWarnings()
-  make({ strict: true })
-  expect(warnings).not.toHaveBeenCalled()
-  expect(() => make({ strict: false })).toThrow(/^strict is false.* outside\(.* allow /)
+test.each(Object.entries(forms))('%s refuses an unknown option, and names it', (_, make) => {
+  expect(() => make({ strict: false })).toThrow('has no option strict')
 })
 
 test('allowRepeatableRead must be a boolean, so that the text "false" does not set it', () => {
