@@ -25,8 +25,8 @@ test('the code on the front page is that of two programs, which commit in both d
   const [stock, orders, ...others] = blocks
   const [errorHandler] =
     /^const handleError[\s\S]*?^app\.use\(handleError\)$/m.exec(read('docs/guides/errors-and-retries.md')) ?? []
-  expect(readFileSync(program('stock'), 'utf8')).toContain(stock)
-  expect(readFileSync(program('orders'), 'utf8')).toContain(orders)
+  expect(readFileSync(program('stock'), 'utf8')).toBe(stock)
+  expect(readFileSync(program('orders'), 'utf8')).toBe(orders)
   expect(readFileSync(program('orders'), 'utf8')).toContain(errorHandler)
   expect(errorHandler).toContain('error.answer')
   expect(others).toEqual([])
@@ -51,13 +51,15 @@ test('the code on the front page is that of two programs, which commit in both d
   }
   const start = (name: string, port: number, setting = dev.setting) =>
     startProgram([program(name)], /started|listens/, { ...setting, ...urls, PORT: `${port}` })
-  const order = async (port: number): Promise<readonly unknown[]> => {
-    const response = await fetch(`http://localhost:${port}/orders`, { method: 'POST' })
+  const order = async (port: number, headers = {}): Promise<readonly unknown[]> => {
+    const response = await fetch(`http://localhost:${port}/orders`, { method: 'POST', headers })
     return [response.status, await response.text()]
   }
   await using _stock = await start('stock', stockPort)
   await using _orders = await start('orders', ordersPort)
-  expect(await order(ordersPort)).toEqual([201, 'Created'])
+  const key = { 'Idempotency-Key': 'first' }
+  expect(await order(ordersPort, key)).toEqual([201, 'Created'])
+  expect(await order(ordersPort, key), 'a repeat').toEqual([201, 'Created'])
   expect(await order(ordersPort)).toEqual([409, expect.stringContaining('"code":"http-409"')])
   await using _withoutNats = await start('orders', withoutNatsPort, {
     VERDICT_NATS_URL: `nats://127.0.0.1:${unusedPort}`,

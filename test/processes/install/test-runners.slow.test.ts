@@ -3,7 +3,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
-import { advice, block } from '../recipes/harness/manual.ts'
+import { advice, block, excerpt } from '../recipes/harness/manual.ts'
 import { addByPnpm, newProject, packVerdict } from './new-project.ts'
 
 const libraries = [
@@ -131,7 +131,7 @@ const firstTest = block('docs/guides/testing.md', 'an order is stored if stock a
 const firstService = `${serviceHead}
   export const [app, stockUrl] = [express(), 'http://127.0.0.1:3001']
   await pool.query('create table if not exists orders (sku text)')
-  ${block('README.md', "app.post('/orders'")}
+  ${excerpt('README.md', 'const verdict =', 'const handleError')}
   export { verdict }`
 
 test("the guide's first test passes under Vitest", async () => {

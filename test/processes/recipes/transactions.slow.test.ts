@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { block } from './harness/manual.ts'
+import { block, excerpt } from './harness/manual.ts'
 import { testRecipes } from './harness/recipes.ts'
 import { checkOrders, checkSale, countRows, program, shopDatabases, stockOneItem } from './mug-shop.ts'
 
@@ -27,7 +27,7 @@ const orders = program(`
   const [emitter, delayed] = ['afterCommit', 'emitAfterCommit'].map((by) =>
     new EventEmitter().on('order.placed', ({ sku }) => events.push({ by, sku })))
   ${block('docs/guides/transactions.md', 'emitAfterCommit(emitter)').replace('(emitter)', '(delayed)')}
-  ${withItem(block('README.md', '// orders service'), '_request.body.sku')}
+  ${withItem(excerpt('README.md', 'const verdict =', 'const handleError'), 'request.body.sku')}
   app.post('/effects', async ({ body: { sku } }, response) => {
     ${withItem(transaction, 'sku')}
     response.json(value)
@@ -42,7 +42,7 @@ const stock = program(`
     const items = await pool.query('update items set free = free - 1 where sku = $1 and free > 0', [sku])
     response.sendStatus(units.rowCount + items.rowCount === 1 ? 201 : 409)
   })
-  ${block('README.md', '// stock service')}`)
+  ${excerpt('README.md', 'const routes =')}`)
 
 const mailer = program(`
   const confirm = async ({ to }) => void (await pool.query('insert into mails values ($1)', [to]))

@@ -1,20 +1,21 @@
+// The orders service
 import express, { type ErrorRequestHandler } from 'express'
 import { Pool } from 'pg'
 import { startService } from 'verdict'
 
 const pool = new Pool({ connectionString: process.env['ORDERS_DATABASE_URL'] })
-const stockUrl = process.env['STOCK_URL']
+const stockUrl = process.env['STOCK_URL'] // such as http://localhost:3001
 const app = express()
-
-// orders service: `stockUrl` is the address of stock, such as http://localhost:3001
 const verdict = await startService({ name: 'orders', database: pool, calls: { stock: stockUrl } })
 
-app.post('/orders', async (_request, response) => {
+app.post('/orders', async (request, response) => {
   // The insert and the reservation both commit, or neither does.
-  await verdict.transaction(async () => {
+  const placeOrder = async () => {
     await pool.query('insert into orders (sku) values ($1)', ['mug'])
     await fetch(`${stockUrl}/items/mug/reservations`, { method: 'POST' })
-  })
+  }
+  // A repeat with the same key takes effect once. If you have users, add the user's id to the key.
+  await verdict.transaction(placeOrder, { idempotencyKey: request.get('Idempotency-Key') })
   response.sendStatus(201)
 })
 
@@ -24,5 +25,4 @@ const handleError: ErrorRequestHandler = (error, _request, response, next) => {
   response.status(error.status).json(error.answer)
 }
 app.use(handleError)
-
 app.listen(Number(process.env['PORT']), 'localhost', () => console.log('orders listens'))

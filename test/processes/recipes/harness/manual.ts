@@ -21,6 +21,13 @@ export function block(page: string, text: string): string {
   return first
 }
 
+/** The part of a page's code block that begins with `first`, and ends before `next` or with the block. */
+export function excerpt(page: string, first: string, next?: string): string {
+  const code = block(page, first)
+  if (next !== undefined && !code.includes(next)) throw new Error(`${page} no longer has: ${next}`)
+  return code.slice(code.indexOf(first), next === undefined ? undefined : code.indexOf(next))
+}
+
 /** Ties a test to advice in prose, and returns that text. Line breaks count as spaces. */
 export function advice(page: string, text: string): string {
   if (!file(page).replaceAll(/\s+/g, ' ').includes(text)) throw new Error(`${page} no longer says: ${text}`)
