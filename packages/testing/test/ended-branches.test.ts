@@ -46,6 +46,8 @@ test.for([
   held = []
   const [{ status }] = await Promise.allSettled([run()])
   expect([status, held.length]).toEqual([isCommitted ? 'fulfilled' : 'rejected', 3])
+  // The branch ends after the reply. One collection of a large heap can take as long as the poll may.
+  await inProcess.idle()
   const countHeld = (): number => {
     collectGarbage()
     return held.filter((one) => one.deref() !== undefined).length
