@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { advice, block, blocksOf, file } from '../processes/recipes/harness/manual.ts'
 import { sources } from './sources.ts'
 
-const quotation = /\b(block|advice)\(\s*'([^']+)',\s*(['"])((?:\\.|(?!\3).)*)\3/g
+const quotation = /\b(block|excerpt|advice)\(\s*'([^']+)',\s*(['"])((?:\\.|(?!\3).)*)\3/g
 const quotations = sources('test/processes/{recipes/**/*,install/test-runners.slow.test}.ts').flatMap(({ text }) =>
   [...text.matchAll(quotation)].map(([, kind, page = '', , literal = '']) => ({
     kind,
@@ -54,7 +54,7 @@ test('a code block that names a program has only lines of that program, in their
 })
 
 test('each code block of the README and the guides runs under faults, or is listed with a reason', () => {
-  const listed = [...quotations.filter(({ kind }) => kind === 'block'), ...otherBlocks.filter(({ reason }) => reason)]
+  const listed = [...quotations.filter(({ kind }) => kind !== 'advice'), ...otherBlocks.filter(({ reason }) => reason)]
   const known = new Set(listed.map(({ page, text }) => `${page}\n${block(page, text)}`))
   const all = blocks.filter(({ code }) => !programOf(code)).map(({ page, code }) => `${page}\n${code}`)
   expect(all.length).toBeGreaterThan(0)
