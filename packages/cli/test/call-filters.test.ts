@@ -267,6 +267,13 @@ test('stopped calls are retried together only with --state stopped --yes', async
   expect(keysIn(await list('--failed'))).toEqual(keys)
 })
 
+test('a bulk retry does not count all calls again for each batch', async () => {
+  await failed(maxCallsPerPage + 1)
+  const listed = vi.spyOn(store, 'list')
+  expect(await run('retry', 'mailer', '--failed')).toMatchObject({ out: 'mailer: 201 to be retried\n' })
+  expect(listed).not.toHaveBeenCalled()
+})
+
 test('a discard of the failed calls includes the stopped ones', async () => {
   await Promise.all([stopped(1), failed(1)])
   expect(await run('discard', 'mailer', '--failed', ...signed, '--yes')).toMatchObject({ out: 'mailer: 2 discarded\n' })

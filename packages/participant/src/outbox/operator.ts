@@ -31,9 +31,11 @@ export async function answerCallsRequest(
   group: GroupId,
   { retry, show, search }: CallsRequest,
   skipsStopped = false,
-): Promise<CallReport | { readonly page: CallPage }> {
+): Promise<CallReport | { readonly page: CallPage } | { readonly retried: number }> {
   if (search !== undefined) return { page: await readPage(context, group, search) }
   const store = jobStore(context)
+  // A report counts all calls, and a bulk retry sends one such request for each page.
+  if (typeof retry === 'object' && show === undefined) return { retried: await store.retry(retry, group, skipsStopped) }
   const retried = retry && (await store.retry(retry, group, skipsStopped || typeof retry === 'string'))
   const found = show && (await store.find(show))
   const shown = found && describeJob(context.participant, found)
