@@ -242,16 +242,23 @@ function withoutRetiredFields(type: string, written: unknown): object {
   return message
 }
 
+const bodyOf = (packet: Uint8Array) =>
+  new Unpackr({ useRecords: false, mapsAsObjects: true }).unpack(packet.subarray(bodyAt))
+
+/** The samples have every value that their release could read. No process since 0.13.0 sends `after-locks`. */
+function withoutRetiredValue(type: string, packet: Uint8Array): Uint8Array {
+  const { waitForCommits, ...message } = bodyOf(packet)
+  return type === 'call' && waitForCommits === 'after-locks' ? encodePacket({ request: 1, message }) : packet
+}
+
 describe.each(recordings.filter((each) => each.has('messages.json')))('messages of $version', (recording) => {
   const { packets, raft } = recording.readJson<RecordedMessages>('messages.json')
 
   test.each(Object.entries(packets))('%s is read, with every field that it had', (type, samples) => {
     for (const hex of samples) {
-      const { request, message } = decodePacket(bytesOf(hex))
-      const written: unknown = new Unpackr({ useRecords: false, mapsAsObjects: true }).unpack(
-        bytesOf(hex).subarray(bodyAt),
-      )
-      expect(message).toMatchObject(withoutRetiredFields(type, written))
+      const packet = withoutRetiredValue(type, bytesOf(hex))
+      const { request, message } = decodePacket(packet)
+      expect(message).toMatchObject(withoutRetiredFields(type, bodyOf(packet)))
       expect(message.type).toBe(type)
       expect(decodePacket(encodePacket({ request, message }))).toEqual({ request, message })
     }
