@@ -1,6 +1,6 @@
 // The methods of ts-rest and oRPC return the real handler, which their interceptors then run.
 import 'reflect-metadata'
-import { type CallHandler, Controller, Post, type Type } from '@nestjs/common'
+import { type CallHandler, Controller, type ExecutionContext, Post, type Type, UseInterceptors } from '@nestjs/common'
 import { APP_INTERCEPTOR } from '@nestjs/core'
 import { oc } from '@orpc/contract'
 import { Implement } from '@orpc/nest'
@@ -9,7 +9,7 @@ import { implement, ORPCError } from '@orpc/server'
 import { initContract, TsRestResponseError } from '@ts-rest/core'
 import { TsRestException, TsRestHandler } from '@ts-rest/nest'
 import type { Verdict } from '@verdict/client'
-import { from, lastValueFrom } from 'rxjs'
+import { from, lastValueFrom, mergeMap } from 'rxjs'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { getVerdictToken, UseTransaction } from '../src/index.ts'
 import { idempotency, Shop } from './shop.ts'
@@ -118,6 +118,40 @@ test('a TsRestResponseError commits, because ts-rest turns it into a returned st
   await shop.start({ controllers: [controllerWith(handler, [TsRestHandler(route), UseTransaction()])] })
   declineWith(new TsRestResponseError(route, { status: 409, body: {} }))
   expect([(await shop.send('/pay')).status, shop.paid()]).toEqual([409, 10])
+})
+
+/** Catches the error of the handler, and sends the response itself. */
+class Responder {
+  intercept(context: ExecutionContext, next: CallHandler): unknown {
+    const response = context.switchToHttp().getResponse()
+    const respond = async (code: () => Promise<unknown>): Promise<void> => {
+      const status = await code().then(
+        () => 201,
+        () => 409,
+      )
+      await response.status(status).send()
+    }
+    return next.handle().pipe(mergeMap(respond))
+  }
+}
+
+/** The interceptor of oRPC 1 has this name, and behaves in this way. */
+class ImplementInterceptor extends Responder {}
+
+test.each(['Express', 'Fastify'] as const)('an error that oRPC 1 has sent aborts on %s', async (platform) => {
+  const decorators = [Post('pay'), UseInterceptors(ImplementInterceptor), UseTransaction()]
+  await shop.start({ controllers: [controllerWith(pay, decorators)] }, platform)
+  declineWith(new ORPCError('CONFLICT'))
+  expect((await shop.send('/pay')).status).toBe(409)
+  await expect.poll(() => shop.errors.join()).toContain('upgrade to oRPC 2')
+  expect(shop.paid()).toBe(0)
+})
+
+test("an error that the application's own code has sent commits, like a returned status", async () => {
+  await shop.start({ controllers: [controllerWith(pay, [Post('pay'), UseInterceptors(Responder), UseTransaction()])] })
+  declineWith(new Error('Declined.'))
+  expect((await shop.send('/pay')).status).toBe(409)
+  await expect.poll(() => shop.paid()).toBe(10)
 })
 
 test('a value that only holds a function is no code', async () => {
