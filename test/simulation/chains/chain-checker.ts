@@ -321,7 +321,6 @@ function plannedEffects({ writes, to, defersTo }: PlannedCall): string[] {
 /** The reasons for which a tree may abort without a fault. A valid tree that meets no lock conflict has none. */
 function possibleReasons(tree: CallTree): string[] {
   const calls = callsOf(tree)
-  const leavesCallOpen = calls.some((call) => call.calls.some(({ isAwaited }) => !isAwaited))
   const isSurvived = (call: PlannedCall): boolean =>
     call.isAllowed && call.calls.length === 0 && call.to !== tree.own?.to
   const aborting = calls.filter((call) => call.refuses && !isSurvived(call))
@@ -329,8 +328,6 @@ function possibleReasons(tree: CallTree): string[] {
     ...(hasCycle(tree) || mayCross(tree) ? [reasonCodes.nestedCall] : []),
     ...(aborting.length > 0 ? [refusalCode] : []),
     ...(aborting.some(({ isHttp }) => isHttp) ? [reasonCodes.operationFailed, 'http-402'] : []),
-    ...(tree.calls.some(({ isAwaited, isHttp }) => !isAwaited && isHttp) ? [reasonCodes.clientAborted] : []),
-    ...(leavesCallOpen ? [reasonCodes.operationFailed] : []),
     ...(calls.some(({ usesSharedRow }) => usesSharedRow) ? [reasonCodes.lockTimeout, reasonCodes.deadlock] : []),
   ]
 }

@@ -29,7 +29,7 @@ export const chainStates = [
   'C5 crossing calls refused',
   'C5 call back into the own branch committed',
   'C5 call back into the branch of tx.local committed',
-  'C6 open delegation aborted the tree',
+  'C6 delegation that was not awaited committed',
 ] as const
 
 type ChainState = (typeof chainStates)[number]
@@ -83,6 +83,10 @@ export class ChainCoverage {
       this.#reach('C4 delegated call deferred a call', defers)
       this.#reach('C5 call back into the own branch committed', callsBack && tree.own?.isLocal === false)
       this.#reach('C5 call back into the branch of tx.local committed', callsBack && tree.own?.isLocal === true)
+      this.#reach(
+        'C6 delegation that was not awaited committed',
+        writers.some(({ isAwaited }) => !isAwaited),
+      )
     } else if (result?.outcome === 'aborted') {
       const { code, participant, message } = result.reason
       const isPinned = openings.some(
@@ -96,7 +100,6 @@ export class ChainCoverage {
         hasCycle(tree) ? 'C5 cycle refused' : 'C5 crossing calls refused',
         code === reasonCodes.nestedCall && message.includes('cycle'),
       )
-      this.#reach('C6 open delegation aborted the tree', message.includes('UnawaitedWorkError'))
     } else this.#reach('trees in doubt, or whose owner died')
   }
 
