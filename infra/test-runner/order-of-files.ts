@@ -25,6 +25,7 @@ export class OrderOfFiles extends BaseSequencer {
     const others = sorted.filter((file) => !long.includes(file))
     const slots = others.filter(({ project }) => waiting.includes(project.name)).filter((_, nth) => nth % between === 0)
     const mixed = others.flatMap((file) => (slots.includes(file) ? [...long.splice(-1), file] : [file]))
-    return [...mixed, ...long]
+    // A long file that started last would run alone.
+    return [...mixed.filter((file) => rankOf(file) < 1), ...long, ...mixed.filter((file) => rankOf(file) === 1)]
   }
 }
